@@ -23,8 +23,6 @@ export async function openOrders(
 ): Promise<Orders> {
   const options = {
     ...rules,
-    // A result has an order in it, which later changes alter.
-    copyResults: true,
     // Your next version can be rolled back until POST /admin/upgrade.
     autoUpgrade: false,
     // Snapshots are this frequent only so that you see some.

@@ -38,9 +38,18 @@ const HOURLY = { everyMs: 3_600_000 }
 const HISTORY = { keepHistoryMs: 3_600_000 }
 const LIST_2 = { ...LIST, version: 2, previous: LIST, autoUpgrade: false }
 
+/** With those that a class inherits. */
+function propertiesOf(owner: object | null): PropertyDescriptorMap {
+  if (owner === null || owner === Object.prototype) return {}
+  return {
+    ...propertiesOf(Reflect.getPrototypeOf(owner)),
+    ...Object.getOwnPropertyDescriptors(owner),
+  }
+}
+
 /** Fails unless `calls` has each function of `owner`, and each resolves. Returns their results. */
 async function resultsOf(owner: object, calls: Record<string, Promise<unknown>>) {
-  const names = Object.entries(Object.getOwnPropertyDescriptors(owner))
+  const names = Object.entries(propertiesOf(owner))
     .filter(([name, { value }]) => typeof value === 'function' && !NO_CALL.test(name))
     .map(([name]) => name)
   expect.soft(Object.keys(calls).sort()).toEqual(names.sort())

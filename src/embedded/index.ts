@@ -42,7 +42,6 @@ export type {
   CallOptions,
   CommitOptions,
   ReadableStateMachine,
-  UpgradeOptions,
 } from '../machine/index.ts'
 export { checkStateMachine, openStateMachine } from './machine/open.ts'
 export type {

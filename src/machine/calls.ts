@@ -2,13 +2,12 @@
 import { unlessAborted } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { EraseOptions } from './history/contracts.ts'
-import type { CallOptions, CommitOptions, UpgradeOptions } from './interface.ts'
+import type { CallOptions, CommitOptions } from './interface.ts'
 import type { OptionNames } from '../base/index.ts'
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true }
 export const COMMIT_OPTIONS: OptionNames<CommitOptions> = { signal: true, ifEnd: true }
 export const ERASE_OPTIONS: OptionNames<EraseOptions> = { signal: true, force: true, waitMs: true }
-export const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { signal: true, force: true }
 
 /** Throws LogError INVALID, ABORTED. */
 export function checkCommitOptions({ ifEnd, signal }: CommitOptions): void {

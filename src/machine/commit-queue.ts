@@ -9,10 +9,8 @@ import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { AppliedState } from './applied-state.ts'
 import { ofCommit } from './calls.ts'
+import { Constants } from './constants.ts'
 import { copyResult } from './encoding/copy-result.ts'
-import type { LogEvent } from './log/options.ts'
-import { ReducerCheck } from './reducer-check.ts'
-import { ResultCheck } from './result-check.ts'
 import type { EncodedChange } from './rules.ts'
 
 /**
@@ -34,15 +32,12 @@ export interface Commit<Options> {
   encodings: readonly Encoding[] | null
   /** When an asynchronous schema was called, and later when it has answered. Otherwise 0. */
   schemaAtMs: number
-  /** Warns if the result has changed since `apply` returned it. */
-  checkResult: (() => void) | null
   readonly resolve: (result: unknown) => void
   readonly reject: (error: unknown) => void
 }
 
 export interface CommitSink<Options> {
   readonly clock: Clock
-  readonly report: (event: LogEvent) => void
   /** What must end before a commit is sent; null if nothing. If it rejects, so do those that wait. */
   blocker(): Promise<unknown> | null
   /** Stores and applies the change. Later it calls `resolve`, `reject` or `resend` of the queue. */
@@ -52,8 +47,7 @@ export interface CommitSink<Options> {
 export class CommitQueue<Options extends { readonly signal?: AbortSignal | undefined }> {
   readonly #applied: AppliedState
   readonly #sink: CommitSink<Options>
-  readonly #reducerCheck: ReducerCheck
-  readonly #resultCheck: ResultCheck
+  readonly #constants = new Constants()
   /** In the order of the calls, each with a function that stops listening to its signal. */
   #waiting = new Map<Commit<Options>, () => void>()
   #isSorted = true
@@ -71,8 +65,6 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   constructor(applied: AppliedState, sink: CommitSink<Options>) {
     this.#applied = applied
     this.#sink = sink
-    this.#reducerCheck = new ReducerCheck(applied, sink.report)
-    this.#resultCheck = new ResultCheck(applied.definition, sink.report)
   }
 
   /** Resolves with the result of `apply`. */
@@ -84,7 +76,6 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
         options,
         encodings: null,
         schemaAtMs: 0,
-        checkResult: null,
         resolve,
         reject,
       }
@@ -105,17 +96,14 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   }
 
   /** Call it before the next change is applied. Returns what {@link resolve} must get. */
-  takeResult(commit: Commit<Options>, returned: unknown): unknown {
-    const result = this.#applied.definition.copyResults ? copyResult(returned) : returned
-    this.#reducerCheck.see(returned)
-    commit.checkResult = this.#resultCheck.watch(result)
-    return result
+  takeResult(returned: unknown): unknown {
+    const { definition, state } = this.#applied
+    if (definition.copyResults === false) return returned
+    if (definition.copyResults === undefined) this.#constants.learn(returned, state)
+    return copyResult(returned, this.#constants.known)
   }
 
   resolve(commit: Commit<Options>, result: unknown): void {
-    // Queue the check first, so that it runs before the caller resumes and perhaps edits the
-    // result.
-    if (commit.checkResult !== null) void Promise.resolve().then(commit.checkResult)
     commit.resolve(result)
     this.#onAnswered()
   }

@@ -75,8 +75,8 @@ export interface MachineVersion<
   Input = Change,
 > {
   /**
-   * Raise it whenever `initial`, `apply` or a format changes. Default 1. If you name it, opening
-   * rejects with DIVERGED when it notices such a change within one version. Otherwise it only warns.
+   * Raise it whenever `initial`, `apply` or a format changes. Default 1. Opening rejects with
+   * DIVERGED when it notices such a change within one version.
    */
   readonly version?: number | undefined
   /** The version before, unchanged and with its own formats. Keep it until the log is upgraded. */
@@ -90,7 +90,7 @@ export interface MachineVersion<
   /**
    * Any Standard Schema, such as zod's or valibot's. `commit` rejects a change that does not match
    * with INVALID, and otherwise stores the schema's output. A replay does not use it. An asynchronous
-   * one has 30 seconds to answer.
+   * one has 30 seconds to answer. If `previous` has one, name this option too, if only as undefined.
    */
   readonly schema?: ChangeSchema<Input, Change> | undefined
   /** Makes the state before the first change. */
@@ -111,8 +111,8 @@ export interface MachineVersion<
   readonly changeFormat?: Serializer<NoInfer<Change>>
   /**
    * For snapshots. Default: JSON, as for changes. It also rejects a state with two references to
-   * the same object. If you name a `version`, copies are decoded too, so `decode` must have no side
-   * effect. Without one, your own `decode` gets a warning, because no snapshot can be tried.
+   * the same object. Copies are decoded too, so your own `decode` must only return the state, and
+   * needs a `version`. A snapshot that would lose a getter or a class is refused.
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
 }
@@ -127,9 +127,10 @@ export interface MachineOptions<
 >
   extends MachineVersion<State, Change, Result, Previous, Input>, HistoryOptions {
   /**
-   * Copies each result of `apply` before the next change is applied, so that it shares nothing with the
-   * state: plain objects, arrays, Maps, Sets, Dates and bytes, but no instance of another class. By default
-   * the caller gets the object itself, with one warning if it has changed meanwhile. False ends the warning.
+   * By default each result of `apply` is copied before the next change is applied, so that it shares
+   * nothing with the state: plain objects, arrays, Maps, Sets, Dates and bytes, but no instance of another
+   * class, and no constant. With true, only a frozen object counts as a constant, so the state is never
+   * searched for others. With false, the caller gets the object itself.
    */
   readonly copyResults?: boolean | undefined
   /**

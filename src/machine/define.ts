@@ -11,24 +11,12 @@ type Unchecked = Readonly<Record<string, unknown>>
 
 /** Takes {@link MachineOptions}. Throws LogError INVALID. */
 export function defineMachine(path: string, unchecked: object): MachineDefinition {
-  const problem = validateVersion({ ...unchecked }) ?? validateOptions({ ...unchecked })
+  const given = { ...unchecked }
+  const problem = validateVersion(given) ?? validateNewest(given) ?? validateOptions(given)
   if (problem !== null) throw new LogError('INVALID', `Cannot open a state machine: ${problem}`)
   const options = unchecked as MachineOptions<object, unknown, unknown>
-  const namesVersion = options.version !== undefined
-  const versions = versionsOf(options).map((it) => new GuardedRules(path, it, namesVersion))
-  return new MachineDefinition(path, versions, options, null, findMisspelled({ ...unchecked }))
-}
-
-function findMisspelled(options: Unchecked): MachineDefinition['misspelled'] {
-  if (options['readOnly'] === true) return null
-  for (const [meant, value] of Object.entries({ readOnly: true, autoUpgrade: false })) {
-    const found = Object.keys(options).find(
-      (name) => name.replaceAll(/[-_]/g, '').toLowerCase() === meant.toLowerCase(),
-    )
-    if (found !== undefined && options[found] === value && options[meant] === undefined)
-      return { found, meant }
-  }
-  return null
+  const versions = versionsOf(options).map((it) => new GuardedRules(path, it, it === options))
+  return new MachineDefinition(path, versions, options, null)
 }
 
 function versionsOf(newest: AnyVersion): AnyVersion[] {
@@ -65,6 +53,24 @@ function validateVersion(options: Unchecked, nextVersion = Infinity): string | n
   }
   const problem = previous === undefined ? null : validateVersion({ ...previous }, version)
   return problem === null ? null : `previous.${problem}`
+}
+
+/** The same for what only the program's own version must say. */
+function validateNewest(options: Unchecked): string | null {
+  const { version, previous, stateFormat, readOnly } = options as Partial<AnyVersion> & Unchecked
+  // Nothing shows whether a decode has side effects, so the program must say that it has none.
+  if (version === undefined && stateFormat !== undefined && !hasBuiltInDecode(stateFormat))
+    return 'its own stateFormat needs a version. Copies of the state are decoded too, so decode must only return the state, and keep no index or other reference to it. When it does, write version: 1'
+  if (previous?.schema !== undefined && !('schema' in options) && readOnly !== true)
+    return `only previous has a schema, and a version inherits none. Give version ${version} one, or write schema: undefined to leave its changes unchecked`
+  return null
+}
+
+/** These functions are known to keep no reference to their result. */
+function hasBuiltInDecode({ decode }: { readonly decode: (bytes: never) => unknown }): boolean {
+  if (decode === JSON.parse) return true
+  // The name comes first, so that other programs do not load the module.
+  return decode.name === 'deserialize' && decode === process.getBuiltinModule('node:v8').deserialize
 }
 
 /** The same for the other options that `openLog` does not check. */

@@ -33,8 +33,6 @@ export class MachineDefinition {
   /** The oldest first. */
   readonly versions: readonly Rules[]
   readonly namesVersion: boolean
-  /** See {@link Rules.mayDecodeCopies}. */
-  readonly mayDecodeCopies: boolean
   /** True if each version has a streamed format: see `built-in.ts`. */
   readonly isStreamed: boolean
   readonly autoUpgrade: boolean
@@ -45,28 +43,23 @@ export class MachineDefinition {
   readonly history: HistoryOptions
   /** Null for a program's machine. */
   readonly builtIn: BuiltInMachine | null
-  /** An unknown option that was meant to prevent an upgrade. */
-  readonly misspelled: { readonly found: string; readonly meant: string } | null
 
   constructor(
     path: string,
     versions: readonly Rules[],
     options: Settings,
     builtIn: BuiltInMachine | null,
-    misspelled: MachineDefinition['misspelled'] = null,
   ) {
     this.path = path
     this.builtIn = builtIn
     this.version = options.version ?? 1
     this.namesVersion = options.version !== undefined
     this.versions = versions
-    this.mayDecodeCopies = this.versions.every((rules) => rules.mayDecodeCopies)
     this.isStreamed = versions.every((rules) => rules.streamedFormat !== null)
     this.autoUpgrade = options.autoUpgrade ?? true
     this.acceptDifference = options.acceptDifference ?? false
     this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }
     this.copyResults = options.copyResults
-    this.misspelled = misspelled
     this.skip = new Set(options.skip)
     this.snapshotBytes = options.snapshotBytes ?? DEFAULT_SNAPSHOT_BYTES
   }

@@ -66,7 +66,6 @@ test('a damaged fingerprint is ignored, so it cannot refuse a sound log', () => 
     offset: 7,
     lastRecord: '0:1',
     checksum: 5,
-    beganWithVersions: true,
   } as const
   const bytes = Buffer.from(encodeFingerprint(fingerprint))
   expect(decodeFingerprint(bytes)).toEqual(fingerprint)

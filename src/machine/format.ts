@@ -10,9 +10,9 @@ import type { LogRecord } from './log/records.ts'
 const VERSION_HEADER = 'hw.version'
 const UPGRADE_HEADER = 'hw.upgrade'
 /**
- * Highwater 0.3 knows no versions, and passes all bytes to the program's formats. So upgrades and
- * later snapshots begin with bytes that are invalid in UTF-8, JSON, `node:v8`, MessagePack, CBOR and
- * gzip, and too long for a varint of Protobuf or Avro.
+ * Upgrades and the snapshots after them begin with these bytes, which no program's format should take
+ * for its own. They are invalid in UTF-8, JSON, `node:v8`, MessagePack, CBOR and gzip, and too long for
+ * a varint of Protobuf or Avro.
  */
 const MAGIC = Buffer.from(`\xC1${'\xFF'.repeat(10)}highwater`, 'latin1')
 

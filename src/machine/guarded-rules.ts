@@ -8,6 +8,7 @@ import { LogError } from '../log/index.ts'
 import type { VersionCode } from './built-in.ts'
 import type { MachineVersion, SchemaResult } from './contracts.ts'
 import { findLoss } from './encoding/find-loss.ts'
+import type { Loss } from './encoding/find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './encoding/json-state.ts'
 import { jsonChanges } from './encoding/json-values.ts'
 import { fieldsOf } from './fingerprint.ts'
@@ -18,54 +19,42 @@ const ISSUES_SHOWN = 5
 
 export type AnyVersion = MachineVersion<object, unknown, unknown>
 
+interface Encoding {
+  readonly parts: Buffer[]
+  readonly loss: Loss | null
+}
+
 export class GuardedRules extends Rules {
   override readonly fields: readonly string[]
-  override readonly initialLoss: string | null
   override readonly stateBytesMax: number
-  override readonly mayDecodeCopies: boolean
-  override readonly hasOwnDecode: boolean
-  override readonly sharesMigrate: boolean
-  override readonly dropsSchema: boolean
   readonly #options: AnyVersion
   readonly #initial: Buffer
-  #decodedInitial: object | null = null
 
-  /** Throws LogError INVALID. An unsuitable `stateFormat` fails now, and not at the first snapshot. */
-  constructor(path: string, options: AnyVersion, namesVersion: boolean) {
+  /**
+   * Throws LogError INVALID. An unsuitable `stateFormat` fails now, and not at the first snapshot.
+   *
+   * @param isNewest an earlier version may lose a part of its initial state: it must stay as it has run
+   */
+  constructor(path: string, options: AnyVersion, isNewest: boolean) {
     super(path, guardedCodeOf(options))
-    this.hasOwnDecode = !hasBuiltInDecode(options)
-    this.mayDecodeCopies = namesVersion || !this.hasOwnDecode
-    this.sharesMigrate =
-      options.migrate !== undefined && options.migrate === options.previous?.migrate
-    this.dropsSchema = !('schema' in options) && options.previous?.schema !== undefined
     this.#options = options
     this.stateBytesMax = options.stateFormat === undefined ? JSON_BYTES_MAX : STATE_BYTES_MAX
     const initial = this.call('INVALID', 'create the initial state', () => this.code.initial())
-    this.#initial = this.encodeState(initial)
-    const copy = this.initial()
-    this.initialLoss = allSteps(findLoss(initial, copy))
-    this.fields = fieldsOf(copy)
-    if (!this.mayDecodeCopies) this.#decodedInitial = copy
+    this.#initial = this.encodeState(initial, isNewest)
+    this.fields = fieldsOf(this.initial())
   }
 
   override initial(): object {
-    const decoded = this.#decodedInitial
-    this.#decodedInitial = null
-    return decoded ?? this.decode('INVALID', 'the initial state', Buffer.from(this.#initial))
+    return this.decode('INVALID', 'the initial state', Buffer.from(this.#initial))
   }
 
-  /** A snapshot is compared with the state. For that, the bytes of a custom format are decoded. */
-  override *encodeInSteps(state: object, isSnapshot: boolean): Generator<void, EncodedState> {
-    if (this.#options.stateFormat === undefined) return yield* this.#encodeJson(state, isSnapshot)
-    const [encoded = Buffer.of()] = this.call('INVALID', ENCODE_STATE, () =>
-      this.wholeFormat.encode(state),
-    )
-    this.checkSize(encoded.length)
-    if (!isSnapshot || !this.mayDecodeCopies) return { parts: [encoded], loss: null }
-    // The format may reuse its buffer between the steps, and the copy may keep its bytes.
-    const parts = [Buffer.from(encoded)]
-    const copy = this.decode('INVALID', 'the new snapshot', Buffer.from(encoded))
-    return { parts, loss: yield* findLoss(state, copy) }
+  /** To check a custom format, it decodes the bytes, and compares the result with the state. */
+  override *encodeInSteps(state: object, isChecked: boolean): Generator<void, EncodedState> {
+    const { parts, loss } = yield* this.#options.stateFormat === undefined
+      ? this.#encodeJson(state, isChecked)
+      : this.#encodeCustom(state, isChecked)
+    if (!isChecked || !loss?.isRefused) return { parts, leftOut: loss?.what ?? null }
+    throw this.error('INVALID', ENCODE_STATE, `the format does not keep ${loss.what}`)
   }
 
   /**
@@ -75,23 +64,18 @@ export class GuardedRules extends Rules {
   override storedPartOf(state: object): object | null {
     if (this.#options.stateFormat === undefined) return state
     try {
-      return this.mayDecodeCopies ? this.restoredCopy(state) : null
+      return this.restoredCopy(state)
     } catch (error) {
       if (error instanceof LogError) return null
       throw error
     }
   }
 
-  /**
-   * `{ ...v2, version: 3 }` copies the `migrate` of version 2, which would convert values a second time.
-   * Released programs may share one on purpose, for example to recompute a total. So the upgrade is
-   * refused only if one more run of that function would change a value again.
-   */
+  /** `{ ...v2, version: 3 }` copies the `migrate` of version 2, which would convert values a second time. */
   override tryMigrate(state: object): object {
-    const migrated = this.migrate(state)
-    const changed = this.sharesMigrate ? this.#changedBySecondRun(migrated) : null
-    if (changed === null) return migrated
-    const message = `Cannot upgrade ${this.path}: version ${this.version} has the same migrate as version ${this.#options.previous?.version}, which would change ${changed} again. Give version ${this.version} migrate: undefined. If you mean to repeat it, give it its own function`
+    const { migrate, previous } = this.#options
+    if (migrate === undefined || migrate !== previous?.migrate) return super.tryMigrate(state)
+    const message = `Cannot upgrade ${this.path}: version ${this.version} has the same migrate as version ${previous.version}, which would run again. Give version ${this.version} migrate: undefined. If you mean to repeat it, give it its own function`
     throw new LogError('INVALID', message)
   }
 
@@ -112,8 +96,20 @@ export class GuardedRules extends Rules {
     }
   }
 
+  *#encodeCustom(state: object, isChecked: boolean): Generator<void, Encoding> {
+    const [encoded = Buffer.of()] = this.call('INVALID', ENCODE_STATE, () =>
+      this.wholeFormat.encode(state),
+    )
+    this.checkSize(encoded.length)
+    if (!isChecked) return { parts: [encoded], loss: null }
+    // The format may reuse its buffer between the steps, and the copy may keep its bytes.
+    const parts = [Buffer.from(encoded)]
+    const copy = this.decode('INVALID', 'the new snapshot', Buffer.from(encoded))
+    return { parts, loss: yield* findLoss(state, copy) }
+  }
+
   /** If the program changes the state between the steps, it begins again, and does not yield. */
-  *#encodeJson(state: object, mayChange: boolean): Generator<void, EncodedState> {
+  *#encodeJson(state: object, mayChange: boolean): Generator<void, Encoding> {
     const writer = this.call('INVALID', ENCODE_STATE, () => new JsonStateWriter(state))
     let refusal: LogError | null = null
     try {
@@ -130,16 +126,6 @@ export class GuardedRules extends Rules {
     const parts = writer.finish()
     this.checkSize(writer.sizeBytes)
     return { parts, loss: writer.loss }
-  }
-
-  #changedBySecondRun(migrated: object): string | null {
-    try {
-      return allSteps(findLoss(migrated, this.migrate(this.copyState(migrated))))
-    } catch (error) {
-      // It tells the versions apart, as by a number in the state, and knows no further step.
-      if (error instanceof LogError) return null
-      throw error
-    }
   }
 
   #encodeChecked({ value, issues }: SchemaResult): EncodedChange | LogError {
@@ -205,15 +191,4 @@ function refusePromise<T>(name: string, result: T): T {
 function requireObject(state: unknown): object {
   if (typeof state === 'object' && state !== null) return state
   throw new TypeError(`the state is ${String(state)}, need an object that apply can change`)
-}
-
-/** These functions are known to keep no reference to their result. */
-function hasBuiltInDecode(options: {
-  readonly stateFormat?: { readonly decode: unknown }
-}): boolean {
-  const decode = options.stateFormat?.decode ?? JSON.parse
-  if (decode === JSON.parse) return true
-  // The name comes first, so that other programs do not load the module.
-  const { name } = decode as () => unknown
-  return name === 'deserialize' && decode === process.getBuiltinModule('node:v8').deserialize
 }

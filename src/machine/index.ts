@@ -19,7 +19,6 @@ export {
   ERASE_OPTIONS,
   isMet,
   ofCommit,
-  UPGRADE_OPTIONS,
 } from './calls.ts'
 export { checkOptions, TUNING_OPTIONS } from './check-options.ts'
 export { CommitQueue } from './commit-queue.ts'
@@ -49,11 +48,17 @@ export {
   SNAPSHOT_CHUNK_BYTES,
 } from './encoding/snapshot-data.ts'
 export type { ReadSnapshot, SnapshotData, SnapshotReader } from './encoding/snapshot-data.ts'
-export { decodeCopy, receiveSnapshot, trySnapshot } from './encoding/snapshot-decoder.ts'
+export { decodeCopy, receiveSnapshot } from './encoding/snapshot-decoder.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { FrozenSnapshot } from './encoding/taken-snapshot.ts'
 export type { TakenSnapshot } from './encoding/taken-snapshot.ts'
-export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
+export {
+  checksumInSteps,
+  decodeFingerprint,
+  encodeFingerprint,
+  missingFields,
+  RUNNING,
+} from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
 export {
   ANY_OFFSET,
@@ -92,7 +97,6 @@ export type {
   CallOptions,
   CommitOptions,
   ReadableStateMachine,
-  UpgradeOptions,
 } from './interface.ts'
 export type {
   Appended,
@@ -111,10 +115,11 @@ export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './l
 export { outOfRangeError } from './log/records.ts'
 export type { DamagedRange, LogRecord } from './log/records.ts'
 export { nodeUtil } from './node-util.ts'
-export { differsFrom, RuleCheck } from './rule-check.ts'
+export { binds, differsFrom, fieldListOf, fingerprintOf, RuleCheck } from './rule-check.ts'
 export type { ListedFingerprint } from './rule-check.ts'
 export { copyOf } from './rules.ts'
 export type { EncodedChange } from './rules.ts'
+export { commitTo, MachineShell, ShellWithReaders } from './shell.ts'
 export { shownStateOf } from './shown-state.ts'
 export type { ShownState } from './shown-state.ts'
 export { MachineStatus } from './status.ts'

@@ -14,14 +14,6 @@ export interface CommitOptions extends CallOptions {
   readonly ifEnd?: number | undefined
 }
 
-export interface UpgradeOptions extends CallOptions {
-  /**
-   * Upgrades from version 1 even if its formats decode any bytes. A Highwater without versions would
-   * not notice the upgrade then, so none may use the log any more.
-   */
-  readonly force?: boolean | undefined
-}
-
 /** The type for code that only reads. It takes an embedded or a replicated machine, with or without `readOnly`. */
 export interface ReadableStateMachine<State extends object, Stored = unknown, Result = unknown>
   extends Pick<MachineHistory<Stored, Result>, 'changes'>, AsyncDisposable {
@@ -90,5 +82,5 @@ export interface AnyStateMachine<State extends object, Change, Result = void, St
    * Instances with that version follow, and older ones stop with OUTDATED. Rejects as {@link commit}
    * does, and with INVALID if `migrate` throws. It is safe to call again.
    */
-  upgrade(options?: UpgradeOptions): Promise<void>
+  upgrade(options?: CallOptions): Promise<void>
 }

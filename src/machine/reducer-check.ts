@@ -1,54 +1,47 @@
-/** Warns once if `apply` returns a new state, as a reducer does, and leaves the real one as it was. */
-import type { AppliedState } from './applied-state.ts'
+/** Notices an `apply` that returns a new state, as a reducer does, and leaves the real one as it was. */
+import { classOf } from '../base/index.ts'
 import { isObject } from './encoding/copy-result.ts'
 import { checksumOf } from './fingerprint.ts'
-import type { LogEvent } from './log/options.ts'
 
 /**
- * Only the first two results after an opening are checked. The state's checksum is computed only if
- * a result has the same fields as the state.
+ * Such an `apply` never changes the state. So a result that looks like the state counts only while the
+ * state is still the one with which the version began.
  */
 export class ReducerCheck {
-  readonly #applied: AppliedState
-  readonly #report: (event: LogEvent) => void
-  #firstChecksum: number | null = null
-  #isDone: boolean
+  readonly #state: object
+  /** Null once the state is known to have changed. */
+  #firstChecksum: number | null
 
-  constructor(applied: AppliedState, report: (event: LogEvent) => void) {
-    this.#applied = applied
-    this.#report = report
-    this.#isDone = applied.definition.builtIn !== null
+  constructor(state: object) {
+    this.#state = state
+    this.#firstChecksum = checksumOf(state)
   }
 
   /** Call it right after `apply`. */
-  see(result: unknown): void {
-    if (this.#isDone) return
-    const first = this.#firstChecksum
-    const checksum = checksumIfReplaced(this.#applied.state, result)
-    this.#firstChecksum ??= checksum
-    this.#isDone = checksum === null || first !== null
-    if (checksum === null || checksum !== first) return
-    const message = `The state of ${this.#applied.definition.path} has not changed: apply seems to return a new one, which only the caller of commit gets. Change the state in place, in the same version, and open once with acceptDifference: true. That applies the changes since the newest snapshot`
-    this.#report({ level: 'warn', event: 'log.machine.unchanged', message })
+  isNewState(result: unknown, change: unknown): boolean {
+    const state = this.#state
+    if (this.#firstChecksum === null || !isObject(result) || result === state) return false
+    try {
+      if (!isAlike(state, result, change)) return false
+      if (checksumOf(state) === this.#firstChecksum)
+        return checksumOf(result) !== this.#firstChecksum
+    } catch {
+      // A getter or a proxy has thrown, which must not fail the commit.
+    }
+    this.#firstChecksum = null
+    return false
   }
 }
 
-/** The state's checksum if the result has the same fields, with other values of the same types. */
-function checksumIfReplaced(state: object, result: unknown): number | null {
-  if (!isObject(result) || result === state) return null
-  try {
-    const keys = Object.keys(result)
-    const isAlike = (key: string): boolean => typeAt(result, key) === typeAt(state, key)
-    if (keys.length === 0 || !keys.every(isAlike) || Object.keys(state).length !== keys.length)
-      return null
-    const checksum = checksumOf(state)
-    return checksum === checksumOf(result) ? null : checksum
-  } catch {
-    // A getter or a proxy has thrown, which must not fail the commit.
-    return null
+/** True for the state's class and fields, with values of the same types, and for its list with the change added. */
+function isAlike(state: object, result: object, change: unknown): boolean {
+  if (Array.isArray(state))
+    return Array.isArray(result) && result.length === state.length + 1 && result.at(-1) === change
+  for (const key in result) if (!(key in state)) return false
+  for (const key in state) {
+    const value: unknown = Reflect.get(state, key)
+    if (!(key in result) || (value !== null && typeof value !== typeof Reflect.get(result, key)))
+      return false
   }
-}
-
-function typeAt(object: object, key: string): string {
-  return typeof Reflect.getOwnPropertyDescriptor(object, key)?.value
+  return classOf(state) === classOf(result)
 }

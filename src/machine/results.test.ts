@@ -1,9 +1,8 @@
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { defineMachine } from './define.ts'
+import { Constants } from './constants.ts'
 import { copyResult, isObject } from './encoding/copy-result.ts'
-import { ResultCheck } from './result-check.ts'
 
 function objectsOf(root: unknown): Set<unknown> {
   const found = new Set([root].filter(isObject))
@@ -49,38 +48,42 @@ test('a result is copied with a cycle, at any depth, and from another realm', ()
   expect([objectsOf(copy).size, sharesObject(copy, first)]).toEqual([20_000, false])
 })
 
-function checkWith(copyResults?: boolean) {
-  const messages: string[] = []
-  const definition = defineMachine('log', { initial: () => ({}), apply() {}, copyResults })
-  return { messages, check: new ResultCheck(definition, (it) => messages.push(it.message)) }
-}
-
-test('a result that cannot be copied stays usable, and the warning says why it changed', () => {
-  const { check, messages } = checkWith(true)
+test('a result that cannot be copied stays as it is', () => {
   const { proxy, revoke } = Proxy.revocable({}, {})
   revoke()
-  check.watch(copyResult(proxy))?.()
-  const account = new (class Account {
-    cents = 1
-  })()
-  const end = check.watch(copyResult({ account }))
-  account.cents = 2
-  end?.()
-  expect(messages).toEqual([expect.stringContaining('no instance of a class')])
+  new Constants().learn(proxy, {})
+  expect(copyResult(proxy) === proxy).toBe(true)
 })
 
-test('the check of results sees new entries, also after it has begun to sample', () => {
-  const [list, table, map] = [[0], {} as Record<number, number>, new Map<number, number>()]
-  for (const result of [list, table, map]) {
-    const { check, messages } = checkWith()
-    const checks = Array.from({ length: 20_000 }, () => check.watch({ cents: NaN })?.() ?? 0)
-    expect(checks.filter(() => check.watch({ cents: 1 }) !== null).length).toBeLessThan(1_000)
-    expect(messages).toEqual([])
-    for (let count = 0; count < 100; count++) {
-      const end = check.watch({ result })
-      map.set(list.push(0), (table[list.length] = 0))
-      end?.()
-    }
-    expect(messages).toHaveLength(1)
+test('a frozen result is copied only if a part of it can change', () => {
+  const refused = Object.freeze({ reasons: Object.freeze(['late']) })
+  expect(copyResult(refused)).toBe(refused)
+  for (const part of [{}, Object.freeze(new Map())])
+    expect(sharesObject(copyResult(Object.freeze({ part })), part)).toBe(false)
+})
+
+test('constants are found after many other results, with few passes over the state', () => {
+  const constants = new Constants()
+  const account = { cents: 0 }
+  let passCount = 0
+  const state = {
+    get accounts() {
+      passCount += 1
+      return new Map([['ann', { account, state }]])
+    },
   }
+  const take = (result: object): unknown => {
+    constants.learn(result, state)
+    return copyResult(result, constants.known)
+  }
+  for (; account.cents < 1000; account.cents++) {
+    expect(sharesObject(take({ isPaid: true, status: 'paid', account }), account)).toBe(false)
+    take({ status: 'paid', id: account.cents })
+  }
+  expect(passCount).toBeLessThan(20)
+  const refusals = [{}, {}, [], { status: 'refused', id: 0 }, { error: { codes: [402] } }]
+  for (const refusal of [...refusals, ...refusals]) expect(take(refusal)).toBe(refusal)
+  const late = { reason: 'late' }
+  const nested = take({ isPaid: false, status: late, account }) as Record<string, unknown>
+  expect([nested['status'] === late, nested['account'] === account]).toEqual([true, false])
 })

@@ -41,31 +41,17 @@ export function copyOf(change: EncodedChange): unknown {
 export interface EncodedState {
   /** A custom format's part may be a view on the state. */
   readonly parts: Buffer[]
-  /** The first thing that a decoded copy lacks, such as "the Cart at carts.7"; null if none. */
-  readonly loss: string | null
+  /** The first thing that the format has left out, such as "the Map at cache"; null if none. */
+  readonly leftOut: string | null
 }
 
 export class Rules {
   readonly version: number
   /** The names of the initial state's fields, as far as snapshots and fingerprints list them. */
   readonly fields: readonly string[]
-  /** What the initial state has lost by being encoded and decoded. */
-  readonly initialLoss: string | null = null
   readonly stateBytesMax: number = STATE_BYTES_MAX
-  /**
-   * True if states other than the live one may be decoded, as for a trial. Highwater 0.3 never did
-   * that, so the `decode` of a program without a version may keep references into its result, such
-   * as an index. For such a program, the last state that is decoded must be the live one.
-   */
-  readonly mayDecodeCopies: boolean = true
-  /** True if `decode` is the program's, and so may have side effects. */
-  readonly hasOwnDecode: boolean = false
-  /** True if the version before has the same `migrate`. */
-  readonly sharesMigrate: boolean = false
   /** See {@link VersionCode.sharesCode}. */
   readonly sharesCode: boolean
-  /** True if the version before has a schema, and this one does not name the option. */
-  readonly dropsSchema: boolean = false
   /** Null if a snapshot is encoded and decoded as a whole. */
   readonly streamedFormat: StreamedFormat<object> | null
   protected readonly wholeFormat: WholeFormat<object>
@@ -90,16 +76,16 @@ export class Rules {
     return this.restoredCopy(this.code.initial())
   }
 
-  encodeState(state: object): Buffer {
-    return Buffer.concat(allSteps(this.encodeInSteps(state, false)).parts)
+  encodeState(state: object, isChecked = false): Buffer {
+    return Buffer.concat(allSteps(this.encodeInSteps(state, isChecked)).parts)
   }
 
   /**
    * Yields between steps, in which nothing may be applied. Throws LogError INVALID or TOO_LARGE.
    *
-   * @param _isSnapshot the bytes will be stored, so a program's format must be checked
+   * @param _isChecked refuse the state if a program's format loses a part of it
    */
-  *encodeInSteps(state: object, _isSnapshot: boolean): Generator<void, EncodedState> {
+  *encodeInSteps(state: object, _isChecked: boolean): Generator<void, EncodedState> {
     const encoded = this.wholeFormat.encode(state)
     const parts: Buffer[] = []
     let sizeBytes = 0
@@ -109,7 +95,7 @@ export class Rules {
       // The parts of an array are ready, so there is no work to spread over the turns.
       if (!Array.isArray(encoded)) yield
     }
-    return { parts, loss: null }
+    return { parts, leftOut: null }
   }
 
   decodeState(bytes: Buffer): object {
@@ -128,7 +114,7 @@ export class Rules {
   /** The state as a snapshot would restore it, or as it is if none can. It shares no data with `state`. */
   copyState(state: object): object {
     try {
-      return this.restoredCopy(state)
+      return this.restoredCopy(state, true)
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       return this.call('INVALID', 'copy the state', () => deepCopy(state))
@@ -141,12 +127,12 @@ export class Rules {
   }
 
   /** Takes the state of the previous version, and may change it. Throws LogError INVALID. */
-  migrate(state: object): object {
+  migrate(state: object, isChecked = false): object {
     if (this.sharesCode) return state
     const migrate = (): object => this.code.migrate?.(state as never) ?? state
     const migrated = this.call('INVALID', `migrate the state to version ${this.version}`, migrate)
     try {
-      return this.restoredCopy(migrated)
+      return this.restoredCopy(migrated, isChecked)
     } catch (error) {
       throw withStep(error, `Mend that in the migrate of version ${this.version}`)
     }
@@ -154,7 +140,7 @@ export class Rules {
 
   /** {@link migrate} for an upgrade that is not stored yet, and so can still be refused. */
   tryMigrate(state: object): object {
-    return this.migrate(state)
+    return this.migrate(state, true)
   }
 
   /** Returns a refusal as LogError INVALID, and a promise only if a program's schema does. */
@@ -198,8 +184,8 @@ export class Rules {
     }
   }
 
-  protected restoredCopy(state: object): object {
-    return this.decode('INVALID', 'the state', this.encodeState(state))
+  protected restoredCopy(state: object, isChecked = false): object {
+    return this.decode('INVALID', 'the state', this.encodeState(state, isChecked))
   }
 
   protected decode(code: LogErrorCode, what: string, bytes: Buffer): object {

@@ -14,7 +14,7 @@ import type {
 } from '../machine/index.ts'
 import type { Codec } from '../records/index.ts'
 
-export type { CallOptions, CommitOptions, EraseOptions, UpgradeOptions } from '../machine/index.ts'
+export type { CallOptions, CommitOptions, EraseOptions } from '../machine/index.ts'
 
 /** The options that do not concern the connection. */
 export interface LogSettings extends CallOptions {

@@ -3,7 +3,6 @@ import { expect, test, vi } from 'vitest'
 import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
-import { indexedAccounts } from './mistakes-suite.fixture.ts'
 import { Writer } from './partition/writer.ts'
 import { onTopics, programRights, RightsWorld } from './rights-world.fixture.ts'
 import { Snapshotter } from './snapshotter.ts'
@@ -123,10 +122,11 @@ it('edited rules that are refused store no snapshot after a skipped change', asy
   expect(await run(place, V1)).toEqual({ paid: [1, 2] })
 })
 
-it('only an instance with a version leaves fingerprints, and none while it is idle', async (place, world) => {
+it('an instance leaves fingerprints also without a version, and none while it is idle', async (place, world) => {
   const write = vi.spyOn(Fingerprints.prototype, 'write')
-  await place.running(UNNAMED)
-  const shop = await place.open(V1)
+  await (await place.running(V1)).close()
+  write.mockClear()
+  const shop = await place.open(UNNAMED)
   await world.sleep(TEN_SECONDS)
   for (const cents of [1, 2, 3]) await shop.commit(cents)
   await world.sleep(3 * TEN_SECONDS)
@@ -163,14 +163,6 @@ it('a slow checksum holds the state still, and takes a hundredth of the time', a
   expect(write.mock.calls).toMatchObject([[{ offset: 1 }], [{ offset: 2 }]])
 })
 
-it('a running fingerprint leaves an index attached, for its writer and for who compares with it', async (place) => {
-  for (const cents of [301, 602]) {
-    const machine = await place.running({ ...indexedAccounts().options, version: 1 })
-    await machine.commit(1)
-    expect([machine.state, place.events]).toEqual([[{ cents }], []])
-  }
-})
-
 const withFormat = (rules: object, indent = 0) => ({
   ...rules,
   stateFormat: {
@@ -204,7 +196,8 @@ it('who may not commit stores nothing about the state, until the right is grante
   const log = await ReplicatedLog.open(world.client('alice'), 'log')
   await expectRefusal(log.saveSnapshot({ offset: 1, data: Buffer.of() }), 'NOT_ALLOWED', /readOnly/)
   await follower.close()
-  expect(commit).not.toHaveBeenCalled()
+  const ownersFingerprint = { value: expect.stringContaining('"fingerprint":2') }
+  expect(commit.mock.calls).toMatchObject([[[ownersFingerprint]]])
   expect((await place.open(V1, world.client())).state).toEqual({ paid: [] })
   await world.allowOnly(programRights())
   await promoted.snapshot()

@@ -41,7 +41,7 @@ async function eraseAll(
       await retention.awaitErasable(snapshot.offset, options, () => advanceQueues(storage))
     const { fingerprint } = snapshot
     const isReplaced = await snapshots.replaceEarlier(snapshot, async () => {
-      if (fingerprint !== null) await fingerprints.write(fingerprint)
+      if (fingerprint !== null) await fingerprints.add(fingerprint)
       assert(snapshot.offset >= offset, 'The verified snapshot covers all records that are erased')
       await retention.trimForErasure(offset, options)
     })

@@ -1,6 +1,7 @@
 /** Feeds a machine the committed batches of its log, through any outage, until the machine stops. */
 import { LogError } from '../log/index.ts'
 import type { MachineStatus } from '../machine/index.ts'
+import type { Log } from './api.ts'
 import { Reader } from './partition/reader.ts'
 import type { Batch } from './partition/reader.ts'
 import type { LogStorage } from './storage/open.ts'
@@ -33,6 +34,12 @@ export class Follower {
     const { end } = this.#storage.records
     void this.#follow()
     return this.reach(end)
+  }
+
+  /** Applies all that is confirmed. Rejects with LogError. */
+  async sync(log: Pick<Log, 'sync' | 'end'>, signal?: AbortSignal): Promise<void> {
+    await log.sync({ signal })
+    await this.reach(log.end, signal)
   }
 
   /** Waits until the changes below `offsetEnd` are applied, as long as any arrive within the timeout. */

@@ -96,16 +96,20 @@ export class ReplicatedLog implements Log {
 
   commitAll(records: readonly RecordInput[], options?: CommitOptions): Promise<number> {
     if (this.#closing !== null) return Promise.reject(closed(this.name))
-    checkOptions('commit', options, COMMIT_OPTIONS)
+    try {
+      checkOptions('commit', options, COMMIT_OPTIONS)
+    } catch (error) {
+      return Promise.reject(error)
+    }
     return this.#storage.writer.commit(records, options)
   }
 
-  sync(options?: CallOptions): Promise<void> {
+  async sync(options?: CallOptions): Promise<void> {
     checkOptions('sync', options, CALL_OPTIONS)
     return this.#call(options, () => this.#syncs.request())
   }
 
-  read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
+  async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
     checkOptions('read', options, READ_OPTIONS)
     return this.#call(options, async () => {
       const reader = this.#reader(offset, options)
@@ -157,7 +161,7 @@ export class ReplicatedLog implements Log {
     }
   }
 
-  truncateBefore(offset: number, options?: CallOptions): Promise<number> {
+  async truncateBefore(offset: number, options?: CallOptions): Promise<number> {
     checkOptions('call truncateBefore', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       await this.sync()
@@ -168,7 +172,7 @@ export class ReplicatedLog implements Log {
     })
   }
 
-  erase(options?: CallOptions): Promise<void> {
+  async erase(options?: CallOptions): Promise<void> {
     checkOptions('erase', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       await this.#storage.snapshots.dropBelowStart()
@@ -176,7 +180,7 @@ export class ReplicatedLog implements Log {
     })
   }
 
-  saveSnapshot({ offset, data }: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
+  async saveSnapshot({ offset, data }: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
     checkOptions('call saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
     return this.#call(options, async () => {
       if (!(data instanceof Uint8Array)) {
@@ -198,7 +202,7 @@ export class ReplicatedLog implements Log {
     return saving
   }
 
-  loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
+  async loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
     checkOptions('call loadSnapshot', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       const snapshot = await this.#storage.snapshots.load(keepAll)

@@ -12,27 +12,6 @@ type Stories = Readonly<
 >
 type Table = Record<string, unknown>
 
-/** A program without a version whose `decode` builds an index, through which `apply` pays. */
-export function indexedAccounts(indent = 0) {
-  type Accounts = Array<{ cents: number }>
-  let index = new Map<number, Accounts[number]>()
-  return {
-    account: () => index.get(0),
-    options: {
-      initial: (): Accounts => [{ cents: 0 }],
-      apply: (_: Accounts, cents: number) => ((index.get(0) as Accounts[number]).cents += cents),
-      stateFormat: {
-        encode: (accounts: Accounts) => JSON.stringify(accounts, null, indent),
-        decode(bytes: Buffer) {
-          const accounts = JSON.parse(String(bytes)) as Accounts
-          index = new Map(accounts.entries())
-          return accounts
-        },
-      },
-    },
-  }
-}
-
 class Plan {
   cents = 5
 }
@@ -127,7 +106,7 @@ export const MISTAKE_STORIES: Stories = {
   async 'lets a projection go on when only upgrades are deleted, but not past a change'(place) {
     await run(place, V1, 50, 60)
     await run(place, V2)
-    const shop = await place.open({ ...V2, version: 3, previous: V2 })
+    const shop = await place.open({ ...V2, version: 3, previous: V2, migrate: undefined })
     await shop.commit(70)
     await shop.snapshot()
     expect(shop.log.start).toBe(4)
@@ -156,23 +135,5 @@ export const MISTAKE_STORIES: Stories = {
     await expectRefusal(shop.openReader('sql', { after: null }), 'OUT_OF_RANGE', /0 to 2/)
     const again = await shop.openReader('sql', { after: { offset: 0 } })
     expect(await allOf(again.changes())).toMatchObject([{ offset: 3, change: 70 }])
-  },
-
-  async 'decodes no state but the live one for a program without a version'(place) {
-    const { options, account } = indexedAccounts()
-    for (const cents of [3, 6]) {
-      const machine = await place.open(options)
-      const pay = () => machine.commit(1)
-      const [snapshot, erase] = [() => machine.snapshot(), () => machine.erase()]
-      for (const step of [async () => {}, pay, snapshot, pay, erase, pay, () => machine.close()]) {
-        await step()
-        expect(account()).toBe((machine.state as unknown[])[0])
-      }
-      expect(machine.state).toEqual([{ cents }])
-    }
-    // This leaves a checksum, as Highwater 0.4 does for all programs.
-    await run(place, { ...options, version: 1 }, 1)
-    expect(await run(place, options, 1)).toEqual([{ cents: 8 }])
-    expect(place.events.filter((it) => it.event !== 'log.snapshot.untried')).toEqual([])
   },
 }

@@ -60,30 +60,29 @@ export async function readLedger(machine: Machine, offsetEnd = 0): Promise<numbe
 
 const chargeAtOnce = (machine: Machine): Promise<Credit[]> =>
   Promise.all([10, 10, 10].map((cents) => machine.commit(cents)))
-const eventsOf = (place: Place): string[] => place.events.map(({ event }) => event)
 
 export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
-  async 'warns once of a result that shows later changes, which copyResults ends'(place) {
-    const plain = await place.open()
-    expect((await plain.commit(0)).account).toBe(plain.state.account)
-    expect(eventsOf(place)).toEqual([])
-    await chargeAtOnce(plain)
-    await chargeAtOnce(plain)
-    await plain.close()
-    const copying = await place.open({ copyResults: true })
-    const results = await chargeAtOnce(copying)
-    expect(results.map(({ account }) => account.cents)).toEqual([30, 20, 10])
+  async 'gives each caller a copy of its result, unless copyResults is false'(place) {
+    const machine = await place.open()
+    const results = await chargeAtOnce(machine)
+    expect(results.map(({ account }) => account.cents)).toEqual([90, 80, 70])
     for (const { account } of results) account.cents = 999
-    expect(copying.state.account.cents).toBe(10)
-    await copying.close()
-    await chargeAtOnce(await place.open({ copyResults: false }))
-    expect(eventsOf(place)).toEqual(['log.result.changed'])
+    expect(machine.state.account.cents).toBe(70)
+    await machine.close()
+    const plain = await place.open({ copyResults: false })
+    expect((await plain.commit(0)).account).toBe(plain.state.account)
   },
 
-  async 'does not warn of a caller who edits a result that is its own'(place) {
-    const machine = await place.open({ apply: CREDIT.initial })
-    await Promise.all([1, 2, 3].map(async (it) => ((await machine.commit(it)).account.cents = 0)))
-    expect(eventsOf(place)).toEqual([])
+  async 'gives a caller the very constant that apply has returned'(place) {
+    const [refused, invalid] = [{ error: 'no credit' }, Object.freeze({ error: 'invalid' })]
+    const apply = (state: Credit, cents: number) =>
+      cents < 0 ? invalid : cents > state.account.cents ? refused : CREDIT.apply(state, cents)
+    const machine = await place.open({ apply })
+    await Promise.all(Array.from({ length: 30 }, () => machine.commit(1)))
+    for (const cents of [400, 500]) expect(await machine.commit(cents)).toBe(refused)
+    expect(await machine.commit(-1)).toBe(invalid)
+    await machine.close()
+    expect(await (await place.open({ apply, copyResults: true })).commit(-1)).toBe(invalid)
   },
 
   async 'gives readers the results of all versions, while it keeps all changes'(place) {
@@ -254,19 +253,5 @@ export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<v
     await expectRefusal(machine.erase({ waitMs: 500 }), 'BUSY', /'ledger' has not passed/)
     await machine.close()
     await refused
-  },
-
-  async 'refuses results while decode may keep an index of the live state'(place) {
-    const stateFormat = {
-      encode: (state: Credit) => Buffer.from(JSON.stringify(state)),
-      decode: (bytes: Buffer) => JSON.parse(String(bytes)) as Credit,
-    }
-    const machine = await place.open({ version: undefined, stateFormat })
-    await charge(machine, 1)
-    expect(() => machine.changes(RESULTS)).toThrow('write version: 1')
-    await expectRefusal(readLedger(machine), 'INVALID', /write version: 1/)
-    expect(await allOf(machine.changes())).toHaveLength(1)
-    await machine.close()
-    expect(await readLedger(await place.open({ stateFormat }))).toEqual([99])
   },
 }

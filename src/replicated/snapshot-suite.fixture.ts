@@ -1,25 +1,58 @@
 /** What a snapshot keeps of a state. It runs wherever versions-suite.fixture.ts does. */
 import { deserialize, serialize } from 'node:v8'
 import { expect } from 'vitest'
-import { expectRefusal, run } from './versions-suite.fixture.ts'
+import { expectRefusal, run, UNNAMED } from './versions-suite.fixture.ts'
 import type { Place } from './versions-suite.fixture.ts'
 
 type Table = Record<string, unknown>
 const V8 = { stateFormat: { encode: serialize, decode: deserialize } }
+const ownJson = (replacer = (_key: string, value: unknown) => value) => ({
+  stateFormat: {
+    encode: (state: object) => JSON.stringify(state, replacer),
+    decode: (bytes: Buffer): unknown => JSON.parse(String(bytes)),
+  },
+})
+const WITHOUT_CACHE = ownJson((key, value) => (key === 'cache' ? undefined : value))
+
+class Queue extends Array {}
 
 class Cart {
   items = []
 }
 
-function warnsOf(what: string | null, make: () => unknown, format = {}) {
+const holding = (make: () => unknown, format: object) => ({
+  version: 1,
+  initial: () => ({}),
+  apply: (state: Table): void => void (state['value'] = make()),
+  ...format,
+})
+
+/** @param leftOut what a warning names; null for none */
+function stores(leftOut: string | null, make: () => unknown, format = {}) {
   return async (place: Place): Promise<void> => {
-    const apply = (state: Table): void => void (state['value'] = make())
-    await run(place, { initial: () => ({}), apply, ...format }, 1, 'snapshot', 2, 'snapshot')
-    const warning = {
-      event: 'log.snapshot.lossy',
-      message: expect.stringContaining(`keep the ${what} at value`),
+    await run(place, holding(make, format), 1, 'snapshot', 2, 'snapshot')
+    const message = expect.stringContaining(`leaves out the ${leftOut} at value`)
+    expect(place.events).toMatchObject(
+      leftOut === null ? [] : [{ event: 'log.snapshot.lossy', message }],
+    )
+  }
+}
+
+/** The log is kept, and the next version must mend the state. */
+function refuses(what: string, make: () => unknown, format = {}) {
+  return async (place: Place): Promise<void> => {
+    const previous = holding(make, format)
+    const text = new RegExp(`does not keep the ${what} at value`)
+    const machine = await place.open(previous)
+    for (const change of [1, 2]) {
+      await machine.commit(change)
+      await expectRefusal(machine.snapshot(), 'INVALID', text)
     }
-    expect(place.events).toMatchObject(what === null ? [] : [warning])
+    await machine.close()
+    expect(await run(place, previous)).toStrictEqual({ value: make() })
+    const next = { ...holding(() => 0, format), version: 2, previous }
+    await expectRefusal(place.open(next), 'INVALID', text)
+    await run(place, { ...next, migrate: () => ({ value: 0 }) }, 3, 'snapshot')
   }
 }
 
@@ -38,48 +71,46 @@ function keepsKeysIn(newTable: () => Table) {
   }
 }
 
-/**
- * A program with its own format and no version, which counts visits. `apply` remembers each
- * user that it has looked up, so it would go on changing a state that a copy has replaced.
- */
-function visitors() {
-  type User = { name: string; visits: number }
-  const index = new Map<string, User>()
-  return {
-    initial: (): User[] => [{ name: 'ann', visits: 0 }],
-    apply(users: User[], name: string) {
-      const user = (index.get(name) ?? users.find((it) => it.name === name)) as User
-      index.set(name, user)
-      user.visits += 1
-    },
-    stateFormat: {
-      encode: (users: User[]) => JSON.stringify(users),
-      decode: (bytes: Buffer) => JSON.parse(String(bytes)) as User[],
-    },
-  }
-}
-
 const withGetter = () => Object.defineProperty({}, 'total', { get: () => 1, enumerable: true })
+const harmless = () => ({ note: undefined, zero: -0, plan: Object.freeze({ cents: 5 }) })
 
 export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
   "keeps a user's key __proto__ in a plain object": keepsKeysIn(() => ({})),
   'keeps an object without a prototype': keepsKeysIn(() => Object.create(null) as Table),
-  'warns that JSON loses undefined': warnsOf('undefined property', () => undefined),
-  'warns that JSON loses -0': warnsOf('negative zero', () => -0),
-  'warns that JSON loses a getter': warnsOf("getter or read-only property 'total'", withGetter),
-  'warns that JSON loses a symbol': warnsOf('key Symbol(a)', () => ({ [Symbol('a')]: 1 })),
-  "warns that JSON loses an array's property": warnsOf("array's property 'index'", () =>
-    /a/.exec('a'),
+  'stores undefined, -0 and frozen objects in JSON': stores(null, harmless),
+  'stores undefined, -0 and frozen objects in its own format': stores(null, harmless, ownJson()),
+  'warns that JSON leaves out a symbol': stores("property 'Symbol(a)'", () => ({
+    [Symbol('a')]: 1,
+  })),
+  "warns that JSON leaves out an array's property": stores("property 'index'", () => /a/.exec('a')),
+  'warns that its own format leaves out a cache': stores(
+    'Map',
+    () => ({ cache: new Map([[1, new Cart()]]) }),
+    WITHOUT_CACHE,
   ),
-  'warns that JSON thaws an object': warnsOf('frozen or sealed object', () => Object.freeze({})),
-  'warns that node:v8 loses a class': warnsOf('Cart', () => new Map([['a', new Cart()]]), V8),
-  'warns that node:v8 adds a prototype': warnsOf(
+  'warns that node:v8 adds a prototype': stores(
     'object without a prototype',
     () => Object.create(null),
     V8,
   ),
-  'warns that node:v8 loses a getter': warnsOf('function value', withGetter, V8),
-  'does not warn of what node:v8 keeps': warnsOf(
+  'refuses a snapshot in JSON that loses a getter': refuses('getter', withGetter),
+  'refuses a snapshot in JSON that loses a hidden getter': refuses("getter 'total'", () =>
+    Object.defineProperty({}, 'total', { get: () => 1 }),
+  ),
+  "refuses a snapshot in JSON that loses an array's class": refuses('Queue', () => new Queue()),
+  'refuses a snapshot in node:v8 that loses a class': refuses(
+    'Cart',
+    () => Object.assign(Object.create(null), { carts: new Map([['a', new Cart()]]) }),
+    V8,
+  ),
+  'refuses a snapshot in node:v8 that loses a getter': refuses('getter', withGetter, V8),
+  'refuses a snapshot that loses a Date, also after a cache': refuses(
+    'Date',
+    () => ({ cache: {}, at: new Date(1) }),
+    WITHOUT_CACHE,
+  ),
+  'refuses a snapshot that loses Infinity': refuses('number value', () => Infinity, ownJson()),
+  'does not warn of what node:v8 keeps': stores(
     null,
     () => {
       const shared = { at: new Date(1), bytes: Buffer.from('a'), big: 1n, zero: -0, pattern: /a/g }
@@ -106,20 +137,18 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
     expect(await run(place, options)).toEqual([1, 2])
   },
 
-  async 'warns a program whose snapshots cannot be tried, until it names a version'(place) {
-    await run(place, visitors())
-    await run(place, { ...visitors(), version: 1 })
-    const message = expect.stringContaining('write version: 1')
-    expect(place.events).toEqual([{ level: 'warn', event: 'log.snapshot.untried', message }])
+  async 'refuses an initial state that loses a getter, but not that of previous'(place) {
+    const previous = { version: 1, initial: withGetter, apply() {} }
+    await expectRefusal(place.open(previous), 'INVALID', /does not keep the getter at total/)
+    const plain = { ...previous, initial: () => ({ total: 1 }) }
+    await run(place, plain, 1)
+    expect(await run(place, { ...plain, version: 2, previous })).toEqual({ total: 1 })
   },
 
-  async 'keeps the changes of a program without a version that remembers objects of its state'(
-    place,
-  ) {
-    for (const visits of [1, 2, 3])
-      expect(await run(place, visitors(), 'ann')).toEqual([{ name: 'ann', visits }])
-    await run(place, visitors(), 'ann', 'snapshot')
-    expect(await run(place, visitors())).toEqual([{ name: 'ann', visits: 4 }])
+  async 'refuses its own decode until it names a version'(place) {
+    const options = { ...UNNAMED, ...ownJson() }
+    await expectRefusal(place.open(options), 'INVALID', /must only return the state.*version: 1/)
+    await run(place, { ...options, version: 1 }, 1, 'snapshot')
   },
 
   async 'applies nothing while it encodes a large state, and all in order afterwards'(place) {

@@ -113,11 +113,11 @@ export class Snapshotter {
     const waitMs = Math.min(await uploaders.offer(offset), OFFERS_AWAITED_MAX) * UPGRADE_PATIENCE_MS
     const patience = new AbortController()
     const timer = records.client.io.clock.after(waitMs, () => patience.abort())
-    return this.findAfterUpgrade(patience.signal).finally(() => timer.cancel())
+    return this.#findAfterUpgrade(patience.signal).finally(() => timer.cancel())
   }
 
   /** Looks for a snapshot after the last upgrade: once, and then until the signal. Rejects with LogError. */
-  async findAfterUpgrade(signal: AbortSignal): Promise<boolean> {
+  async #findAfterUpgrade(signal: AbortSignal): Promise<boolean> {
     const applied = this.#applied
     const offset = this.#offsetAfterUpgrade
     const found = await this.#storage.snapshots.awaitFrom(offset, signal)
@@ -152,11 +152,10 @@ export class Snapshotter {
     if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
     const { snapshots, records, commitRight } = this.#storage
     await commitRight.check()
-    // A program that names no version does not expect a second replay while it runs.
-    const { namesVersion, acceptDifference } = this.#definition
-    if (namesVersion && !acceptDifference)
+    const { builtIn, acceptDifference } = this.#definition
+    if (builtIn === null && !acceptDifference)
       await checkClosedInstances(this.#storage, this.#definition)
-    if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
+    if (snapshot.fingerprint !== null) await this.#storage.fingerprints.add(snapshot.fingerprint)
     if (await snapshots.save(snapshot, (other) => this.#differs(other, snapshot.data))) {
       // Store this first, because the program may exit as soon as it hears of the failure.
       const held = await this.#storage.retention.holdForDispute().then(
@@ -169,7 +168,7 @@ export class Snapshotter {
       throw this.#failure
     }
     // Another instance's manifest may lie between the first one and ours, and trimming goes up to there.
-    if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
+    if (snapshot.fingerprint !== null) await this.#storage.fingerprints.add(snapshot.fingerprint)
     await snapshots.trimTo(snapshot.offset - 1, snapshot.keepsRecords ? 'snapshots' : 'records too')
   }
 
@@ -215,7 +214,7 @@ export class Snapshotter {
       const rules = this.#definition.rulesOf(versionAt(upgrades, Infinity), 'its snapshot')
       return [upgrades, rules.decodeState(state)]
     }
-    return this.#applied.decodingCopies(() => !isDeepStrictEqual(decode(a), decode(b)))
+    return !isDeepStrictEqual(decode(a), decode(b))
   }
 
   /** A streamed format gives equal states equal bytes, but perhaps only within one release. */

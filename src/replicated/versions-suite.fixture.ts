@@ -110,9 +110,7 @@ export const VERSION_STORIES: Stories = {
     await expectRefusal(place.open(V2), 'OUTDATED', /version 3/)
   },
 
-  async 'upgrades from a format that decodes any bytes, if no older Highwater began the log'(
-    place,
-  ) {
+  async 'upgrades from a format that decodes any bytes'(place) {
     const previous = { ...V1, changeFormat: { encode: String, decode: Number } }
     await run(place, previous, 50)
     await run(place, previous, 300)
@@ -188,10 +186,17 @@ export const VERSION_STORIES: Stories = {
     expect(warningsOf(place)).toHaveLength(1)
   },
 
-  async 'only warns of changed rules if the program names no version'(place) {
-    await run(place, UNNAMED, 300)
-    expect(await run(place, { ...UNNAMED, apply: payUpTo(500) })).toEqual({ paid: [300] })
-    expect(warningsOf(place)).toEqual([expect.stringContaining('clean close')])
+  async 'refuses changed rules also if the program names no version'(place) {
+    await run(place, UNNAMED, 400)
+    await expectRefusal(place.open({ ...UNNAMED, apply: payUpTo(500) }), 'DIVERGED', /clean close/)
+    expect(await run(place, UNNAMED)).toEqual({ paid: [] })
+  },
+
+  async 'refuses a new field without a version, also before the first close'(place) {
+    const shop = await place.open({ ...UNNAMED, initial: () => ({ paid: [], sums: {} }) })
+    for (const cents of [1, 2, 3]) await shop.commit(cents).then(() => shop.snapshot())
+    const initial = () => ({ paid: [], sums: { tax: 0 } })
+    await expectRefusal(place.check({ ...UNNAMED, initial }), 'DIVERGED', /'sums.tax'/)
   },
 
   async 'sees no difference in the order of keys, nor in what the format leaves out'(place) {
@@ -210,9 +215,8 @@ export const VERSION_STORIES: Stories = {
   async 'names a field that initial has gained since the snapshot'(place) {
     await run(place, { ...V1, initial: () => ({ paid: [], sums: {} }) }, 50, 'snapshot')
     const initial = () => ({ paid: [], sums: { tax: 0 }, refunded: 0 })
-    await run(place, { ...UNNAMED, initial }, 60, 'snapshot')
-    expect(warningsOf(place)).toEqual([expect.stringContaining(`'refunded', 'sums.tax'`)])
-    await expectRefusal(place.open({ ...V1, initial }), 'DIVERGED', /'refunded', 'sums.tax'/)
+    for (const rules of [UNNAMED, V1])
+      await expectRefusal(place.open({ ...rules, initial }), 'DIVERGED', /'refunded', 'sums.tax'/)
     await run(place, { ...V1, initial, acceptDifference: true })
     await run(place, { ...V1, initial })
     await run(place, V2)

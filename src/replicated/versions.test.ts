@@ -5,7 +5,7 @@ import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedMachine } from './index.ts'
 import { failureOf, LogWorld } from './log-world.fixture.ts'
-import { indexedAccounts, MISTAKE_STORIES, spoiledBy } from './mistakes-suite.fixture.ts'
+import { MISTAKE_STORIES } from './mistakes-suite.fixture.ts'
 import { SLIP_STORIES } from './slips-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from './snapshot-suite.fixture.ts'
 import {
@@ -131,21 +131,21 @@ describe('an embedded state machine', () => {
     expect(() => old.state).toThrow('version 2')
   })
 
-  it('commits nothing after its first upgrade until a snapshot is stored', async (place, world) => {
+  it('commits after an upgrade whose snapshot has failed, and needs previous until one is stored', async (place, world) => {
     await run(place, V1, 50)
-    const shop = await place.open(WAITING)
     const effect = { kind: 'fail', code: 'IO' } as const
-    const failSnapshot = () =>
-      world.machine('embedded').volume.inject({ operations: ['sync'], path: /snapshot-/, effect })
-    failSnapshot()
-    await shop.upgrade()
-    failSnapshot()
-    expect(await failureOf(shop.commit(1))).toMatchObject({
-      code: 'SNAPSHOT_FAILED',
-      mayBeStored: false,
-    })
-    await shop.commit(400)
-    expect([shop.state.paid, shop.log.stats().snapshotOffset]).toEqual([[50, 400], 2])
+    world.machine('embedded').volume.inject({ operations: ['sync'], path: /snapshot-/, effect })
+    await run(place, V2, 400)
+    const alone = { ...V2, previous: undefined }
+    await expectRefusal(place.open(alone), 'INVALID', /needs version 1/)
+    await run(place, V2)
+    expect(await run(place, alone)).toEqual({ paid: [50, 400], points: 1 })
+  })
+
+  it('writes one file for its fingerprint', async (place) => {
+    await run(place, V1, 50)
+    const exists = (name: string) => place.process.io.disk.exists(`/log/${name}`)
+    expect(['fingerprint', 'fingerprint.json'].filter(exists)).toEqual(['fingerprint'])
   })
 
   for (const kind of ['kill', 'powerCut'] as const) {
@@ -175,25 +175,6 @@ describe('an embedded state machine', () => {
         await again.close()
       }
       expect([...versions]).toEqual([1, 2])
-    })
-  }
-
-  for (const start of ['its beginning', 'a snapshot']) {
-    it(`locks Highwater 0.3 out before it mends a state that is replayed from ${start}`, async (place, world) => {
-      const log = await place.openLog()
-      log.appendAll(['1', '2'])
-      const data = Buffer.from('{"plan":{"cents":7},"tenants":{}}')
-      if (start === 'a snapshot') await log.saveSnapshot({ offset: 1, data }, { truncate: true })
-      await log.close()
-      const { v2 } = spoiledBy(() => NaN, { changeFormat: { encode: String, decode: Number } })
-      const effect = { kind: 'fail', code: 'IO' } as const
-      const { volume } = world.machine('embedded')
-      volume.inject({ operations: ['sync'], path: /snapshot-0*3/, effect })
-      const shop = await place.open(v2)
-      expect(String(shop.log.loadSnapshot()?.data)).toContain('highwater{"upgrades":[]')
-      await shop.close()
-      const plan = { cents: start === 'a snapshot' ? 7 : 5 }
-      expect(await run(place, v2)).toMatchObject({ plan, north: 0 })
     })
   }
 
@@ -291,17 +272,6 @@ describe('a replicated state machine', () => {
       true,
     ])
     expect(await run(place, V1)).toEqual({ paid: [50, 13, 60] })
-    expect((await old.log.loadSnapshot())?.offset).toBe(3)
-  })
-
-  it('decodes the live state last when it compares snapshots without a version', async (place) => {
-    const { options } = indexedAccounts()
-    const shop = await place.open(options)
-    await run(place, indexedAccounts(2).options, 1, 'snapshot')
-    await shop.sync()
-    await shop.snapshot()
-    await shop.commit(1)
-    expect(shop.state).toEqual([{ cents: 2 }])
   })
 
   it('commits a state that it cannot encode, if an outage hid the snapshot after the upgrade', async (place, world) => {
@@ -335,28 +305,6 @@ describe('a replicated state machine', () => {
     await one.sync()
     await Promise.all([one.snapshot(), other.commit(2).then(() => other.snapshot())])
     expect([other.log.start, await run(place, options), place.events]).toEqual([1, {}, []])
-  })
-
-  it('takes no snapshot in the middle of an apply that commits', async (place) => {
-    let isBroken = (): boolean => false
-    const followUp = Promise.withResolvers<unknown>()
-    const encode = (state: object) => (isBroken() ? expect.unreachable() : JSON.stringify(state))
-    const apply: typeof V2.apply = (state, cents) => {
-      isBroken = () => false
-      const result = V2.apply(state, cents)
-      if (cents === 400) followUp.resolve(copy.commit(7))
-      return result
-    }
-    const copy = await place.open({
-      ...WAITING,
-      apply,
-      stateFormat: { encode, decode: JSON.parse },
-    })
-    // The snapshot after the upgrade fails, so the next commit must take one first.
-    isBroken = () => copy.version === 2
-    await run(place, V2, 300, 400)
-    await followUp.promise
-    expect(await run(place, V2)).toEqual({ paid: [300, 400, 7], points: 3 })
   })
 
   it('keeps no fingerprint of a program that has failed to open', async (place) => {

@@ -195,7 +195,7 @@ test.for([
 )
 
 test(
-  "a move back that 0.4 has begun with a program's rights is cancelled with those",
+  "a move back that has begun with only a program's rights is cancelled with those",
   RightsWorld.with(async (world) => {
     await world.commit('a')
     await expect(moveToDirectory(world.moveOptions('/back'))).rejects.toThrow(

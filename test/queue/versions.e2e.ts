@@ -1,15 +1,14 @@
-/** Versions of a state machine on a real broker, and beside the libraries of released commits. */
+/** Versions of a state machine on a real broker, and beside the library of the last release. */
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { deserialize, serialize } from 'node:v8'
 import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
 
 import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
 import * as embedded from '../../src/embedded/index.ts'
 import * as replicated from '../../src/replicated/package/index.ts'
-import { spoiledBy } from '../../src/replicated/mistakes-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from '../../src/replicated/snapshot-suite.fixture.ts'
 import {
   expectRefusal,
@@ -28,7 +27,8 @@ import { required } from '../harness/install.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { sharedBroker } from './scene.fixture.ts'
 
-const ENTRIES = { embedded: 'log/embedded/index.ts', replicated: 'replicated/package/index.ts' }
+const ENTRIES = { embedded: 'embedded/index.ts', replicated: 'replicated/package/index.ts' }
+const LAST_RELEASE = '8826f7e5'
 
 interface Library {
   openStateMachine(name: string, options: object): ReturnType<Place['open']>
@@ -39,7 +39,9 @@ const sceneOf = sharedBroker()
 
 async function released(commit: string, kind: keyof typeof ENTRIES): Promise<Library> {
   const [main = ''] = await required(installCommit(commit))
-  return createRequire(main)(join(main, '../..', ENTRIES[kind])) as Library
+  const entry = join(main, '../..', ENTRIES[kind])
+  const earlierEntry = join(main, '../../log', ENTRIES[kind])
+  return createRequire(main)(existsSync(entry) ? entry : earlierEntry) as Library
 }
 
 /** A new log. `by` opens it with another library. */
@@ -72,51 +74,45 @@ describe('a replicated state machine', () => {
   }
 })
 
-test(
-  'fce4ee0b and this release take turns on a directory with a backup',
+const EDITED = { ...UNNAMED, apply: payUpTo(500) }
+
+describe.each(['embedded', 'replicated'] as const)(
+  'a machine without a version that the last release wrote, %s',
   { tags: 'ci' },
-  async (context) => {
-    const log = newLog('embedded', context)
-    const old = log.by(await released('fce4ee0b', 'embedded'))
-    const [main = ''] = await required(installCommit('fce4ee0b'))
-    const oldBackups = createRequire(main)(join(main, '../../archive/embedded/index.ts')) as {
-      startBackup: typeof startBackup
-    }
-    const url = pathToFileURL(temporaryFolder('store')).href
-    // Only the fingerprint tells that `apply` has removed the field.
-    const upTo = (limit: number) => ({
-      version: 1,
-      initial: () => ({ paid: [], isNew: true }),
-      apply: (state: { paid: number[]; isNew?: true }, cents: number) =>
-        delete state.isNew && payUpTo(limit)(state, cents),
+  (kind) => {
+    const gaining = (...names: string[]) => ({
+      ...UNNAMED,
+      initial: () => ({ paid: [], ...Object.fromEntries(names.map((name) => [name, 0])) }),
     })
-    const archives: string[] = []
-    for (const [cents, place] of [old, log, old, log, log].entries()) {
-      const shop = await place.open(upTo(100))
-      const start = place === old ? oldBackups.startBackup : startBackup
-      const backup = await start(shop.log as embedded.Log, { url, onEvent() {} })
-      await shop.snapshot()
-      for (const change of [cents, 300]) await shop.commit(change)
-      await backup.close()
-      archives.push(backup.archive)
-      await shop.close()
-      await expectRefusal(log.open(upTo(500)), 'DIVERGED', /clean close/)
-    }
-    // The old release does not find the stamps, and so begins a line.
-    const [first, archive] = [archives[0], `${archives[0]}.2`]
-    expect(archives).toEqual([first, first, archive, archive, archive])
-    const copy = newLog('embedded', context)
-    await restoreLog(copy.name, { url, archive })
-    expect(await run(copy, { ...upTo(100), acceptDifference: true })).toEqual({
-      paid: [0, 1, 2, 3, 4],
-    })
+
+    test.for([
+      ['the same rules', UNNAMED, [50], EDITED],
+      ['an edited apply', EDITED, [50, 400], UNNAMED],
+      ['a new field', gaining('tax'), [50], gaining('tax', 'tips')],
+    ] as const)(
+      'opens with %s, and is checked from then on',
+      async ([, rules, paid, editedAgain], context) => {
+        const log = newLog(kind, context)
+        const old = log.by(await released(LAST_RELEASE, kind))
+        await run(old, UNNAMED, 50, 'snapshot', 400)
+        expect((await log.check(rules)).state).toEqual({ paid })
+        const shop = await log.open(rules)
+        expect(shop.state).toEqual({ paid })
+        await expectRefusal(log.check(editedAgain), 'DIVERGED', /does not match/)
+        await shop.close()
+        await expectRefusal(log.open(editedAgain), 'DIVERGED', /does not match/)
+        log.events.length = 0
+        for (const place of [log, old, log]) expect(await run(place, rules)).toEqual({ paid })
+        expect(log.events.filter(({ level }) => level !== 'info')).toEqual([])
+      },
+    )
   },
 )
 
-describe('instances of 31dded0b', { tags: 'ci' }, () => {
+describe('instances of the last release', { tags: 'ci' }, () => {
   test('commit, snapshot, read and upgrade beside new ones, and take over again', async (context) => {
     const log = newLog('replicated', context)
-    const old = log.by(await released('31dded0b', 'replicated'))
+    const old = log.by(await released(LAST_RELEASE, 'replicated'))
     const options = { ...V2, autoUpgrade: false, snapshotBytes: 1_000 }
     await run(old, V1, 0)
     const [before, after] = [await old.open(options), await log.open(options)]
@@ -150,9 +146,25 @@ describe('instances of 31dded0b', { tags: 'ci' }, () => {
     expect([last.state, last.log.start > 0, log.events]).toEqual([state, true, []])
   })
 
+  test('run beside new ones without a version, and stop clearly at their upgrade', async (context) => {
+    const log = newLog('replicated', context)
+    const old = log.by(await released(LAST_RELEASE, 'replicated'))
+    await run(old, UNNAMED, 0)
+    const [before, after] = [await old.open(UNNAMED), await log.open(UNNAMED)]
+    for (const [cents, instance] of [before, after, after, before].entries())
+      await instance.commit(cents + 1).then(() => instance.snapshot())
+    await after.commit(5)
+    await after.close()
+    for (const place of [old, log])
+      expect(await run(place, UNNAMED)).toEqual({ paid: [0, 1, 2, 3, 4, 5] })
+    expect(log.events).toEqual([])
+    await run(log, V2)
+    await expectRefusal(before.commit(6), 'OUTDATED', /version 2/)
+  })
+
   test('take turns with new ones on a directory, and each reads while the other writes', async (context) => {
     const log = newLog('embedded', context)
-    const old = log.by(await released('31dded0b', 'embedded'))
+    const old = log.by(await released(LAST_RELEASE, 'embedded'))
     const paid: number[] = []
     for (const [cents, rules] of [V1, V1, V1, V2, V2, V2].entries()) {
       const [writer, other] = cents % 2 === 0 ? [old, log] : [log, old]
@@ -172,101 +184,6 @@ describe('instances of 31dded0b', { tags: 'ci' }, () => {
     expect([paid, warnings]).toEqual([[0, 1, 2, 3, 4, 5], []])
   })
 })
-
-describe('the replicated library of 31dded0b', { tags: 'long' }, () => {
-  const EDITED = { ...V1, apply: payUpTo(500) }
-
-  test('ignores the fingerprints of running instances, and leaves those that a rollback needs', async (context) => {
-    const log = newLog('replicated', context)
-    const old = log.by(await released('31dded0b', 'replicated'))
-    const [before, edited] = [await old.open(V1), await log.open(EDITED)]
-    await edited.commit(300)
-    const checked = () => log.check(V1).catch((error: unknown) => error)
-    await expect
-      .poll(checked, { timeout: 30_000, interval: 1000 })
-      .toMatchObject({ code: 'DIVERGED' })
-    expect([(await old.check(V1)).state, log.events]).toEqual([{ paid: [] }, []])
-    await edited.close()
-    await before.commit(5)
-    await before.close()
-    expect(await run(log, V1, 'snapshot')).toEqual({ paid: [5] })
-    expect(await run(old, V1, 6, 'snapshot')).toEqual({ paid: [5, 6] })
-  })
-
-  test('follows an upgrade that mends its state, and takes over a reader', async (context) => {
-    const log = newLog('replicated', context)
-    const { v1, v2 } = spoiledBy(() => NaN)
-    const old = log.by(await released('31dded0b', 'replicated'))
-    await run(old, v1, 1)
-    const waiting = await old.open({ ...v2, autoUpgrade: false })
-    const reader = await (await log.open(v2)).openReader('sql')
-    for await (const { offset } of reader.changes()) reader.ack(offset)
-    await reader.close()
-    await waiting.commit(1)
-    expect([waiting.state, await waiting.readers()]).toMatchObject([{ north: 0 }, [{ offset: 2 }]])
-  })
-})
-
-describe.each(['embedded', 'replicated'] as const)(
-  'the %s library of b0ed1216',
-  { tags: 'long' },
-  (kind) => {
-    const V8 = { encode: serialize, decode: deserialize }
-    const FORMATS = { JSON: {}, 'node:v8': { changeFormat: V8, stateFormat: V8 } }
-    const FAILED = { code: 'FAILED' }
-
-    test.for(Object.entries(FORMATS))(
-      'shares version 1 in %s, and fails after an upgrade, even with skip',
-      async ([, formats], context) => {
-        const log = newLog(kind, context)
-        const old = log.by(await released('b0ed1216', kind))
-        const v1 = { ...UNNAMED, ...formats }
-        const v2 = { ...V2, ...formats, previous: v1 }
-        await run(old, v1, 50, 300)
-        await run(log, { ...v2, autoUpgrade: false }, 60, 'snapshot', 301)
-        expect(await run(old, v1, 70)).toEqual({ paid: [50, 60, 70] })
-        const running = kind === 'replicated' ? await old.open(v1) : null
-        await run(log, v2, 400)
-        if (running !== null) {
-          await expect(running.commit(80)).rejects.toMatchObject(FAILED)
-          await expect(running.snapshot()).rejects.toMatchObject(FAILED)
-        }
-        await expect(old.open(v1)).rejects.toMatchObject(FAILED)
-        await expect(old.open({ ...v1, skip: [5, 6] })).rejects.toMatchObject(FAILED)
-        expect(await run(log, v2)).toEqual({ paid: [50, 60, 70, 400], points: 1 })
-      },
-    )
-
-    const LENIENT = {
-      changeFormat: { encode: String, decode: Number },
-      stateFormat: {
-        encode: ({ paid }: { paid: number[] }) => paid.join(),
-        decode: (bytes: Buffer) => ({ paid: String(bytes).match(/\d+/g)?.map(Number) ?? [] }),
-      },
-    }
-
-    test.for(Object.entries(LENIENT))(
-      'is not left to run on with a %s that decodes any bytes',
-      async ([name, format], context) => {
-        const log = newLog(kind, context)
-        const old = log.by(await released('b0ed1216', kind))
-        const v1 = { ...UNNAMED, [name]: format }
-        const v2 = { ...V2, previous: v1 }
-        await run(old, v1, 50)
-        await run(log, v1, 60)
-        if (kind === 'replicated' || name === 'stateFormat') {
-          await expectRefusal(log.check(v2), 'INVALID', /decodes any bytes.*force/)
-          await expectRefusal(log.open(v2), 'INVALID', /decodes any bytes.*force/)
-          const shop = await log.open({ ...v2, autoUpgrade: false })
-          await shop.upgrade({ force: true })
-          await shop.close()
-        }
-        expect(await run(log, v2, 400)).toEqual({ paid: [50, 60, 400], points: 1 })
-        if (name === 'changeFormat') await expect(old.open(v1)).rejects.toMatchObject(FAILED)
-      },
-    )
-  },
-)
 
 test.for([
   ['embedded', '353b7be'],

@@ -97,7 +97,7 @@ test('a snapshot beyond the end is set aside, where nothing loads it, until eras
     await shop.commit(1, 120)
     const options = shop.restart()
     // Only a plain log can be truncated without a snapshot.
-    shop.disk.removeFile('/d/fingerprint.json')
+    shop.disk.removeFile('/d/fingerprint')
     const log = await openLog('/d', options)
     expect(log.loadSnapshot()).toBeNull()
     await log.truncateBefore(5)

@@ -308,7 +308,7 @@ test.each<[object, string]>([
   [{ apply: async () => {} }, 'apply is async'],
   [{ initial: () => 0 }, 'the state is 0, need an object'],
   [{ initial: () => ({ users: new Map() }) }, 'stateFormat) in /d: JSON cannot hold the Map'],
-  [{ stateFormat: { encode: () => 1, decode: () => ({}) } }, 'encode returned number'],
+  [{ version: 1, stateFormat: { encode: () => 1, decode: () => ({}) } }, 'encode returned number'],
   [{ changeFormat: JSON }, 'changeFormat needs the functions encode and decode'],
   [{ snapshotBytes: Number.NaN }, 'snapshotBytes is NaN'],
   [{ retentionMs: 1000 }, 'retentionMs would remove changes'],

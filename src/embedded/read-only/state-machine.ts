@@ -5,20 +5,22 @@
  */
 import { CoalescingTask, LogError } from '../../log/index.ts'
 import {
-  abortable,
-  CALL_OPTIONS,
   ChangeFeed,
-  checkOptions,
   disableWriteMethods,
   isMet,
+  MachineShell,
+  MachineStatus,
   receiveSnapshot,
   shownStateOf,
 } from '../../machine/index.ts'
-import type { AppliedState, CallOptions, ChangesOptions, ShownState } from '../../machine/index.ts'
-import type { ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
+import type { AppliedState, ShownState } from '../../machine/index.ts'
+import type { ReadOnlyStateMachine } from './contracts.ts'
 import type { OpenedReadOnlyLog } from './log.ts'
 
-export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
+export class ReadOnlyMachine
+  extends MachineShell<object, unknown, unknown>
+  implements ReadOnlyStateMachine<object>
+{
   readonly log: OpenedReadOnlyLog
   readonly #applied: AppliedState
   readonly #feed: ChangeFeed<unknown>
@@ -27,15 +29,13 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   #shown: ShownState
   /** True at the start, and when the writer has deleted changes that were not applied here yet. */
   #needsSnapshot = true
-  /** Set when a record could not be applied, so that the state may be half changed. */
-  #failure: LogError | null = null
+  /** It has failed when a record could not be applied, so that the state may be half changed. */
+  readonly #status: MachineStatus
 
   /** Call {@link sync} next. */
   constructor(log: OpenedReadOnlyLog, applied: AppliedState) {
-    this.log = log
-    this.#applied = applied
-    this.#shown = applied
-    this.#feed = new ChangeFeed({
+    const status = new MachineStatus(log.path, log.replaySource.clock)
+    const history = new ChangeFeed({
       ...log.replaySource,
       log,
       applied,
@@ -49,6 +49,19 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
         return end
       },
     })
+    super({
+      status,
+      history,
+      shown: () => this.#shown,
+      sync: () => this.#syncTask.request(),
+      until: (isSo, signal) => this.#until(isSo, signal),
+      close: () => this.#close(),
+    })
+    this.log = log
+    this.#applied = applied
+    this.#shown = applied
+    this.#status = status
+    this.#feed = history
     disableWriteMethods(this, [
       'commit',
       'snapshot',
@@ -60,41 +73,15 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
     ])
   }
 
-  get state(): object {
-    if (this.#failure !== null) throw this.#failure
-    return this.#shown.state
+  async #until(isSo: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    this.#feed.throwIfOver(signal)
+    while (!isMet(isSo())) await this.#awaitRecord(this.appliedEnd, signal)
   }
 
-  get appliedEnd(): number {
-    return this.#shown.end
-  }
-
-  get version(): number {
-    return this.#shown.version
-  }
-
-  sync(options?: CallOptions): Promise<void> {
-    checkOptions('sync', options, CALL_OPTIONS)
-    return abortable(options?.signal, () => this.#syncTask.request())
-  }
-
-  async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
-    checkOptions('call waitFor', options, CALL_OPTIONS)
-    this.#feed.throwIfOver(options?.signal)
-    while (!isMet(condition(this.state))) await this.#awaitRecord(this.appliedEnd, options?.signal)
-  }
-
-  changes(options?: ChangesOptions) {
-    return this.#feed.changes(options)
-  }
-
-  close(): Promise<void> {
+  async #close(): Promise<void> {
     this.#feed.close()
-    return this.#syncTask.idle().then(() => this.log.close())
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+    await this.#syncTask.idle()
+    await this.log.close()
   }
 
   async #awaitRecord(offset: number, signal: AbortSignal | undefined): Promise<void> {
@@ -108,7 +95,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   }
 
   async #catchUp(): Promise<void> {
-    if (this.#failure !== null) throw this.#failure
+    this.#status.throwIfFailed()
     await this.#replay()
     this.#shown = shownStateOf(this.#applied, this.#shown)
   }
@@ -139,7 +126,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
     try {
       work()
     } catch (error) {
-      if (error instanceof LogError) this.#failure = error
+      if (error instanceof LogError) this.#status.failure = error
       throw error
     }
   }

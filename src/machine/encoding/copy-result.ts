@@ -7,18 +7,23 @@ import { nodeUtil } from '../node-util.ts'
  * the stack.
  */
 const SMALL_OBJECTS_MAX = 100
+const FROZEN_DEPTH_MAX = 5
 
 /** How many more objects {@link copySmall} may copy. */
 let objectsLeft = 0
+/** What the running call of {@link copyResult} must not copy. */
+let kept: WeakSet<object> | undefined
 
 /**
  * Copies plain objects, arrays, Maps, Sets, Dates and bytes. An instance of any other class stays as
- * it is, because a copy would lack its private fields.
+ * it is, because a copy would lack its private fields. So do `constants`, and frozen objects, which the
+ * caller may compare by identity.
  */
-export function copyResult(result: unknown): unknown {
+export function copyResult(result: unknown, constants?: WeakSet<object>): unknown {
   if (!isObject(result)) return result
   try {
     objectsLeft = SMALL_OBJECTS_MAX
+    kept = constants
     const copy = copySmall(result)
     return objectsLeft >= 0 ? copy : copyLarge(result)
   } catch {
@@ -50,8 +55,22 @@ function copyLarge(result: object): object {
   return root
 }
 
-/** Returns the value itself if it is no plain data. */
+/** True if it is frozen at every depth. Freezing does not protect a Map, a Date or bytes. */
+function isImmutable(value: unknown, depthLeft = FROZEN_DEPTH_MAX): boolean {
+  if (!isObject(value)) return true
+  if (depthLeft === 0 || !Object.isFrozen(value) || !isPlain(value)) return false
+  return Object.values(value).every((child) => isImmutable(child, depthLeft - 1))
+}
+
+/** True for an array, and for an object of no class. */
+export function isPlain(value: object): boolean {
+  const prototype = Reflect.getPrototypeOf(value)
+  return prototype === null || isRootPrototype(prototype) || Array.isArray(value)
+}
+
+/** Returns the value itself if it is no plain data, or a constant. */
 function shallowCopy(value: object): object {
+  if (kept?.has(value) || isImmutable(value)) return value
   if (Array.isArray(value)) return value.slice()
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype === null) return Object.assign(Object.create(null) as object, value)

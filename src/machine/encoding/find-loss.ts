@@ -1,16 +1,25 @@
 /** Compares a state with the copy that its own `stateFormat` has made of it. */
-import { classOf, located } from '../../base/index.ts'
+import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import { nodeUtil } from '../node-util.ts'
 
 const VALUES_PER_STEP = 1_000
 /** The comparison ends after so many objects, which is half of what a Map can hold. */
 const OBJECTS_MAX = 2 ** 23
 
-type Pair = readonly [key: unknown, original: unknown, copy: unknown]
-const MISSING = Symbol('missing')
+export interface Loss {
+  /** Such as "the Cart at carts.7". */
+  readonly what: string
+  /** False if the format may have left it out on purpose, as it would a cache. */
+  readonly isRefused: boolean
+}
 
-/** Yields between steps. Returns the first thing that the copy lacks; null if there is none. */
-export function* findLoss(state: object, decoded: object): Generator<void, string | null> {
+type Pair = readonly [key: unknown, original: unknown, copy: unknown]
+/** Stands for the value of a getter, which is not called. */
+const GETTER = Symbol('getter')
+
+/** Yields between steps. Returns the first loss that is refused, or else the first of all, or null. */
+export function* findLoss(state: object, decoded: object): Generator<void, Loss | null> {
+  let first: Loss | null = null
   const copies = new Map<unknown, unknown>()
   const levels: Iterator<Pair>[] = [[['', state, decoded] as const].values()]
   const path: unknown[] = []
@@ -22,17 +31,47 @@ export function* findLoss(state: object, decoded: object): Generator<void, strin
       continue
     }
     const [key, original, copy] = next.value
-    if (Object.is(original, copy)) continue
+    // No rule should tell -0 from 0, nor a property that is undefined from one that is absent.
+    if (original === copy || Object.is(original, copy)) continue
     const known = copies.get(original)
     if (known !== undefined && known === copy) continue
     path[levels.length - 1] = key
     const kind =
       known === undefined ? differenceOf(original, copy) : 'second reference to an object'
-    if (kind !== null) return located(kind, path.slice(1, levels.length).map(String))
-    copies.set(original, copy)
-    levels.push(childrenOf(original as object, copy as object))
+    if (kind === null) {
+      copies.set(original, copy)
+      levels.push(childrenOf(original as object, copy as object))
+      continue
+    }
+    const isRefused = isDistorted(original, copy)
+    if (isRefused || first === null)
+      first = { what: located(kind, path.slice(1, levels.length).map(String)), isRefused }
+    if (isRefused) break
+    // An object may have lost only its prototype, or its place, and still hold a getter or a class.
+    if (known === undefined && isData(original) && isData(copy)) {
+      copies.set(original, copy)
+      levels.push(childrenOf(original, copy))
+    }
   }
-  return null
+  return first
+}
+
+/** True if the copy has something else in place of a getter, an instance or a value that JSON lacks. */
+function isDistorted(original: unknown, copy: unknown): boolean {
+  if (original === GETTER) return true
+  if (copy === undefined) return false
+  if (typeof original === 'number' || typeof original === 'bigint')
+    return refusedPrimitive(original) !== null && typeof copy !== typeof original
+  if (typeof original !== 'object' || original === null || copy === null) return false
+  if (isData(original) || classOf(original) === 'Array') return false
+  return typeof copy !== 'object' || classOf(copy) !== classOf(original)
+}
+
+/** True for an object of no class. */
+function isData(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false
+  const prototype = Reflect.getPrototypeOf(value)
+  return prototype === null || isRootPrototype(prototype) || !isOfClass(prototype)
 }
 
 /**
@@ -40,12 +79,12 @@ export function* findLoss(state: object, decoded: object): Generator<void, strin
  * children are not compared here.
  */
 function differenceOf(original: unknown, copy: unknown): string | null {
+  if (original === GETTER) return 'getter'
   // A class may give each instance its own closures.
   if (typeof original === 'function' && typeof copy === 'function') return null
   if (typeof original !== 'object' || original === null) return `${typeof original} value`
   const kind = classOf(original)
   if (typeof copy !== 'object' || copy === null || classOf(copy) !== kind) return kind
-  if (Object.isExtensible(copy) && !Object.isExtensible(original)) return 'frozen or sealed object'
   return nodeUtil().isDeepStrictEqual(contentOf(original), contentOf(copy)) ? null : kind
 }
 
@@ -75,18 +114,15 @@ function* childrenOf(original: object, copy: object): Generator<Pair, void> {
       const [otherKey, otherValue] = others.next().value ?? []
       const name = typeof key === 'object' ? '(key)' : key
       yield [name, key, otherKey]
-      yield [name, value, otherValue]
+      // In another order, a value would be compared with that of another key.
+      if (typeof key === 'object' || key === otherKey) yield [name, value, otherValue]
     }
   }
   for (const key of Reflect.ownKeys(original))
     yield [key, propertyOf(original, key), propertyOf(copy, key)]
 }
 
-/** The value of a property. For a getter, the function itself, which is not called. */
 function propertyOf(object: object, key: string | symbol): unknown {
-  const property: { value?: unknown; get?: unknown } | undefined = Reflect.getOwnPropertyDescriptor(
-    object,
-    key,
-  )
-  return property === undefined ? MISSING : (property.get ?? property.value)
+  const property = Reflect.getOwnPropertyDescriptor(object, key)
+  return property?.get ? GETTER : property?.value
 }

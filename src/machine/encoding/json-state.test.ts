@@ -4,6 +4,7 @@ import { byDepth } from '../../../test/harness/depth.ts'
 import { temporaryFolder } from '../../../test/harness/processes.ts'
 import { openStateMachine } from '../../embedded/index.ts'
 import { GuardedRules } from '../guarded-rules.ts'
+import { allSteps } from '../rules.ts'
 import { findLoss } from './find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './json-state.ts'
 
@@ -88,6 +89,13 @@ test.for<[string, (state: Lists) => unknown]>([
   }
 })
 
+test('a getter is found in any row of a large table', () => {
+  const rows: object[] = Array.from({ length: 30_000 }, () => ({ sold: 0 }))
+  rows.push(Object.defineProperty({}, 'free', { get: () => 3, enumerable: true }))
+  const rules = new GuardedRules('/log', { initial: () => ({}), apply() {} }, true)
+  expect(() => allSteps(rules.encodeInSteps({ rows }, true))).toThrow('getter at rows.30000.free')
+})
+
 test('a cycle is refused, also across steps', () => {
   const items: unknown[] = Array.from({ length: 5000 }, () => ({}))
   items.push(items)
@@ -119,16 +127,8 @@ test(
   },
 )
 
-test(
-  'a snapshot of version 0.3 with more bytes than the limit is decoded',
-  { tags: 'long' },
-  () => {
-    const length = Math.ceil(JSON_BYTES_MAX / 3)
-    const bytes = Buffer.concat([
-      Buffer.from('["'),
-      Buffer.alloc(3 * length, '€'),
-      Buffer.from('"]'),
-    ])
-    expect((decodeJsonState(bytes) as string[])[0]?.length).toBe(length)
-  },
-)
+test('a stored snapshot with more bytes than the limit is decoded', { tags: 'long' }, () => {
+  const length = Math.ceil(JSON_BYTES_MAX / 3)
+  const bytes = Buffer.concat([Buffer.from('["'), Buffer.alloc(3 * length, '€'), Buffer.from('"]')])
+  expect((decodeJsonState(bytes) as string[])[0]?.length).toBe(length)
+})

@@ -6,7 +6,8 @@
  * text, and names the extra key under which a prototype is stored.
  */
 import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
-import { droppedOf, refusal } from './json-values.ts'
+import type { Loss } from './find-loss.ts'
+import { isGetter, leftOutOf, refusal } from './json-values.ts'
 import type { Path } from './json-values.ts'
 
 /** The longest string of a 64-bit V8. `JSON.parse` needs the whole text in one. */
@@ -16,7 +17,7 @@ const VALUES_PER_STEP = 2_000
 /** So many characters of a string cost about as much as one value. */
 const CHARACTERS_PER_VALUE = 64
 /**
- * Calling `droppedOf` on each object would triple the cost of a snapshot. So it checks the first so
+ * Calling `leftOutOf` on each object would triple the cost of a snapshot. So it checks the first so
  * many values, and after them only a sample of the objects.
  */
 const INSPECTED_VALUES = 50_000
@@ -52,8 +53,8 @@ interface Level {
  * can lack entries that both have, so {@link hasChanged} walks the state once more.
  */
 export class JsonStateWriter {
-  /** The first thing that a decoded copy will lack; null if there is none. */
-  loss: string | null = null
+  /** What a decoded copy will lack, as `findLoss` would name it. */
+  loss: Loss | null = null
   sizeBytes = 0
   readonly #state: object
   /** The values that each step has met, in order. */
@@ -72,7 +73,7 @@ export class JsonStateWriter {
   /** Throws as {@link step} does. */
   constructor(state: object) {
     const [polluted] = Object.keys(Object.prototype)
-    if (polluted !== undefined) this.loss = `the property '${polluted}' of Object.prototype`
+    if (polluted !== undefined) this.#noteLoss(`property '${polluted}' of Object.prototype`, false)
     this.#state = state
     this.#enter(state)
   }
@@ -91,6 +92,9 @@ export class JsonStateWriter {
       }
       const value = childOf(level, level.visitedEnd++)
       visited.push(value)
+      const key = level.keys?.[level.visitedEnd - 1]
+      if (key !== undefined && key !== level.prototypeKey && isGetter(level.container, key))
+        this.#noteLoss('getter', true)
       if (typeof value === 'string') cost += Math.floor(value.length / CHARACTERS_PER_VALUE)
       else if (typeof value === 'object' && value !== null) this.#enter(value)
       else this.#checkPrimitive(value, level)
@@ -126,8 +130,7 @@ export class JsonStateWriter {
   }
 
   #checkPrimitive(value: unknown, parent: Level): void {
-    if (value === undefined && parent.keys !== null) return this.#noteLoss('undefined property')
-    if (Object.is(value, -0)) return this.#noteLoss('negative zero')
+    if (value === undefined && parent.keys !== null) return
     const kind = refusedPrimitive(value)
     if (kind !== null) throw refusal(kind, this.#path())
   }
@@ -137,10 +140,14 @@ export class JsonStateWriter {
     const level = levelOf(value)
     const { keys, length, prototypeKey } = level
     if (keys !== null) this.#notePrototype(value, prototypeKey)
+    else if (classOf(value) !== 'Array') this.#noteLoss(classOf(value), true)
     const isSampled = this.#objectCount++ % SAMPLE_INTERVAL === 0
     if ((isSampled || this.#inspectedCount < INSPECTED_VALUES) && length <= VALUES_PER_STEP) {
       this.#inspectedCount += length + 1
-      this.#noteLoss(droppedOf(value))
+      for (const key of leftOutOf(value)) {
+        const isRefused = isGetter(value, key)
+        this.#noteLoss(`${isRefused ? 'getter' : 'property'} '${String(key)}'`, isRefused)
+      }
     }
     this.#levels.push(level)
     // The root, and an object whose prototype must be stored, are written piece by piece: the root
@@ -164,7 +171,11 @@ export class JsonStateWriter {
 
   #notePrototype(value: object, key: string | null): void {
     const prototype = Reflect.getPrototypeOf(value)
-    if (prototype !== null && key === null) return
+    if (prototype !== null && key === null) {
+      // A prototype that has none itself passes for that of another realm.
+      const isObject = prototype === Object.prototype || classOf(value) === 'Object'
+      return isObject ? undefined : this.#noteLoss(classOf(value), isOfClass(prototype))
+    }
     if (prototype !== null && isOfClass(prototype)) throw refusal(classOf(value), this.#path())
     this.#prototypes.push([this.#objectCount, key])
   }
@@ -206,8 +217,9 @@ export class JsonStateWriter {
       this.#text += beginChild(level, start) + JSON.stringify(items).slice(1, -1)
   }
 
-  #noteLoss(kind: string | null): void {
-    if (kind !== null) this.loss ??= located(kind, this.#path())
+  #noteLoss(kind: string, isRefused: boolean): void {
+    if (this.loss === null || (isRefused && !this.loss.isRefused))
+      this.loss = { what: located(kind, this.#path()), isRefused }
   }
 
   #path(): Path {
@@ -284,7 +296,7 @@ export function decodeJsonState(bytes: Buffer): unknown {
 }
 
 /**
- * Version 0.3 has stored texts with more bytes than the limit, but fewer characters. Node 20 cannot
+ * Highwater 0.3 has stored texts with more bytes than the limit, but fewer characters. Node 20 cannot
  * decode these in one call.
  */
 function parse(bytes: Buffer): unknown {

@@ -2,7 +2,7 @@
  * What JSON does to a value. `JSON.stringify` alone turns a Map into `{}`, and nobody would notice
  * before the next startup.
  */
-import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
+import { classOf, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import type { Serializer } from '../contracts.ts'
 
 export type Path = readonly (string | number)[]
@@ -53,24 +53,22 @@ export function refusal(kind: string, path: Path): TypeError {
   return new TypeError(`JSON cannot hold ${located(kind, path)}`)
 }
 
-/** What JSON drops of an object whose values it can hold; null if nothing. It is slow. */
-export function droppedOf(value: object): string | null {
+/** The properties that JSON leaves out of an object or an array. It is slow. */
+export function leftOutOf(value: object): Array<string | symbol> {
   const isArray = Array.isArray(value)
-  if (!Object.isExtensible(value)) return 'frozen or sealed object'
-  const prototype = Reflect.getPrototypeOf(value)
-  if (
-    isArray
-      ? classOf(value) !== 'Array'
-      : prototype && isRootPrototype(prototype) && !isOfClass(prototype)
-  )
-    return classOf(value)
-  for (const key of Reflect.ownKeys(value)) {
-    if (typeof key === 'symbol') return `key ${String(key)}`
-    if (isArray && key === 'length') continue
-    if (isArray && String(Number(key) >>> 0) !== key) return `array's property '${key}'`
-    const { enumerable, writable } = Reflect.getOwnPropertyDescriptor(value, key) ?? {}
-    if (!writable) return `getter or read-only property '${key}'`
-    if (!enumerable) return `non-enumerable property '${key}'`
-  }
-  return null
+  return Reflect.ownKeys(value).filter((key) => {
+    if (typeof key === 'symbol') return true
+    if (isArray) return key !== 'length' && String(Number(key) >>> 0) !== key
+    return !Object.prototype.propertyIsEnumerable.call(value, key)
+  })
+}
+
+// It is several times faster than a property descriptor.
+const lookUpGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (
+  this: object,
+  key: string | symbol,
+) => unknown
+
+export function isGetter(object: object, key: string | symbol): boolean {
+  return lookUpGetter.call(object, key) !== undefined
 }

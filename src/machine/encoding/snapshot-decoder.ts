@@ -29,7 +29,7 @@ export function receivedWhole(data: Uint8Array): ReceivedSnapshot {
   }
 }
 
-/** Reads all chunks. It runs none of a program's code, because its `decode` may have side effects. */
+/** Reads all chunks. It runs none of a program's code, because the chunks may turn out to be damaged. */
 export async function receiveSnapshot(
   definition: MachineDefinition,
   snapshot: SnapshotData,
@@ -79,13 +79,4 @@ export async function decodeCopy(
   const { upgrades } = received.header()
   const rules = definition.rulesOf(versionAt(upgrades, Infinity), 'its snapshot')
   return { rules, state: received.state(rules), upgrades }
-}
-
-/** Rejects with LogError if the snapshot cannot be loaded, as far as the rules allow a trial. */
-export async function trySnapshot(
-  definition: MachineDefinition,
-  snapshot: SnapshotData,
-  clock: Clock,
-): Promise<void> {
-  if (definition.mayDecodeCopies) await decodeCopy(definition, snapshot, clock)
 }

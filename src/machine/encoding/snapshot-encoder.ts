@@ -62,14 +62,6 @@ export class SnapshotEncoder {
     return takeTurn(steps)?.value ?? (this.#running = this.#finish(steps, onEnd))
   }
 
-  /** Call it at each opening. It warns a program whose snapshots are stored without a test decoding. */
-  warnIfUntried(): void {
-    const { mayDecodeCopies, path } = this.#applied.definition
-    if (mayDecodeCopies) return
-    const message = `The snapshots of ${path} are not tried, because it has its own stateFormat and no version. If one cannot be decoded, the changes before it are lost. If decode only returns the state, write version: 1`
-    this.#warnOnce('log.snapshot.untried', message)
-  }
-
   /**
    * Runs other work that reads the state in steps, such as a checksum. Meanwhile {@link isRunning}
    * is true, so nothing is applied. A snapshot may be encoded at the same time.
@@ -98,13 +90,12 @@ export class SnapshotEncoder {
 
   *#steps(): Generator<void, TakenSnapshot> {
     const { rules, upgrades, definition } = this.#applied
-    const { parts, loss } = yield* this.#encodeState()
+    const { parts, leftOut } = yield* this.#encodeState()
     if (rules.version > 1)
       parts.unshift(joinSnapshot({ upgrades, fields: rules.fields }, Buffer.of()))
     const data = yield* concatInSteps(parts)
-    const lost = loss ?? rules.initialLoss
-    if (lost !== null) {
-      const message = `A snapshot of ${definition.path} does not keep ${lost}, so the state may answer differently after a restart`
+    if (leftOut !== null) {
+      const message = `A snapshot of ${definition.path} leaves out ${leftOut}. That is right only for a cache, because a restart will not find it`
       this.#warnOnce('log.snapshot.lossy', message)
     }
     this.#warnIfLarge(data.length, 1 / 4)

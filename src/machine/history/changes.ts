@@ -67,7 +67,6 @@ export class ChangeFeed<Change, Result = unknown> {
   }
 
   changes(options: ChangesOptions = {}): Changes<Change, Result> {
-    checkIsObject('changes', options)
     checkOptions('call changes', options, CHANGES_OPTIONS)
     this.checkResultsOption(options.results)
     return this.read(options)
@@ -137,11 +136,11 @@ export class ChangeFeed<Change, Result = unknown> {
   checkResultsOption(results: unknown = false): void {
     const { applied, label } = this.source
     if (results === false) return
+    if (results === true && applied instanceof AppliedState) return
     const problem =
       results === true
-        ? obstacleToReplay(applied)
+        ? `it was opened without initial and apply. Pass the writer's rules`
         : `results is ${typeof results}, need true or false`
-    if (problem === null) return
     throw new LogError('INVALID', `Cannot read the results of ${label}: ${problem}`)
   }
 
@@ -239,16 +238,6 @@ export class ChangeFeed<Change, Result = unknown> {
   }
 }
 
-function obstacleToReplay(applied: ChangeSource['applied']): string | null {
-  if (!(applied instanceof AppliedState))
-    return `it was opened without initial and apply. Pass the writer's rules`
-  // A replay decodes a second state. If `decode` keeps an index beside the state, that index would
-  // then point into the second one, and `apply` would put new changes there.
-  return applied.definition.mayDecodeCopies
-    ? null
-    : 'they need a second state from your stateFormat. Make sure that its decode only returns the state, and keeps no index beside it. Then write version: 1'
-}
-
 /** Programs store these ids, so the formula is a public promise. */
 function idOf({ offset, timestampMs, value }: LogRecord): string {
   return `${offset}-${timestampMs.toString(36)}-${(value ? crc32c(value) : 0).toString(36)}`
@@ -256,15 +245,6 @@ function idOf({ offset, timestampMs, value }: LogRecord): string {
 
 export function isOffset(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
-}
-
-/** `log.iterate` takes a bare offset, so a caller may well pass one. Throws LogError INVALID. */
-export function checkIsObject(call: string, options: unknown): void {
-  if (typeof options === 'object' && options !== null && !nodeUtil().types.isDate(options)) return
-  throw new LogError(
-    'INVALID',
-    `Cannot call ${call} with ${String(options)}: need an object of options`,
-  )
 }
 
 export function deletedError(label: string, offset: number, start: number, advice = ''): LogError {

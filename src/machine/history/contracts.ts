@@ -64,7 +64,7 @@ export interface OpenReaderOptions {
   readonly from?: number | Date | undefined
   /**
    * For a program that stores its last change together with its own data: moves the reader to right
-   * after that change. Null moves it to offset 0. With `timestampMs`, opening notices if a restored
+   * after that change. Null moves it to offset 0, and undefined is refused. With `timestampMs`, opening notices if a restored
    * log has another change at that offset.
    */
   readonly after?: { readonly offset: number; readonly timestampMs?: number } | null | undefined

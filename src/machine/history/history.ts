@@ -2,7 +2,7 @@
 import { checkOptions } from '../check-options.ts'
 import { LogError } from '../../log/index.ts'
 import type { OptionNames } from '../../base/index.ts'
-import { ChangeFeed, checkIsObject, deletedError, isOffset } from './changes.ts'
+import { ChangeFeed, deletedError, isOffset } from './changes.ts'
 import type { Changes, ChangeSource } from './changes.ts'
 import type {
   ChangesOptions,
@@ -54,7 +54,6 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
   ): Promise<ResultReader<Change, Result>> {
     const { source } = this.#feed
     this.#feed.throwIfOver()
-    checkIsObject('openReader', options)
     checkOptions('call openReader', options, OPEN_READER_OPTIONS)
     this.#feed.checkResultsOption(options.results)
     const hasResults = options.results === true
@@ -62,11 +61,6 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
     const problem = problemOf(name, options)
     if (problem !== null) throw new LogError('INVALID', `Cannot open ${label}: ${problem}`)
     if (this.#readers.has(name)) throw new LogError('BUSY', `Cannot open ${label}: it is open`)
-    const doubt = doubtOf(options)
-    if (doubt !== null) {
-      const message = `The option after of ${label} ${doubt}`
-      this.#retention.storage.report({ level: 'warn', event: 'log.reader.after', message })
-    }
     const forget = (): null => {
       this.#readers.delete(name)
       return null
@@ -165,26 +159,20 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
   }
 }
 
-/**
- * Returns a warning if the option `after` looks like a mistake, or null. Programs usually read it
- * from a database, where a missing row or a column's spelling easily goes wrong.
- */
-function doubtOf(options: OpenReaderOptions): string | null {
+/** Programs usually read `after` from a database, where a missing row or a column's spelling easily goes wrong. */
+function problemOf(name: unknown, options: OpenReaderOptions): string | null {
   const { from, after } = options
-  if ('after' in options && after === undefined && from === undefined)
-    return 'is undefined, so the reader keeps its stored position, and an empty database misses the earlier changes. Write after: row ?? null, or leave the option out'
-  const found = Object.keys(after ?? {}).find(
-    (name) => name !== 'timestampMs' && /^timestamp_?ms$/i.test(name),
-  )
-  if (found === undefined || after?.timestampMs !== undefined) return null
-  return `has the field ${found}, which is ignored, so a restored log would go unnoticed. Pass it as the number timestampMs`
-}
-
-function problemOf(name: unknown, { from, after }: OpenReaderOptions): string | null {
   if (typeof name !== 'string' || !READER_NAME.test(name)) {
     return `its name needs 1 to 200 letters, digits, '.', '_' and '-', and must not begin with 'highwater.'`
   }
+  if ('after' in options && after === undefined && from === undefined)
+    return 'after is undefined. For a database without a position, write after: row ?? null. To keep the stored position, leave the option out'
   if (after === undefined) return null
+  const misspelled = Object.keys(after ?? {}).find(
+    (key) => key !== 'timestampMs' && /^timestamp_?ms$/i.test(key),
+  )
+  if (misspelled !== undefined && after?.timestampMs === undefined)
+    return `after has the field ${misspelled}, so a restored log would go unnoticed. Pass it as the number timestampMs`
   if (from !== undefined) return 'it takes either from or after'
   const isValid =
     after === null || (isOffset(after.offset) && Number.isInteger(after.timestampMs ?? 0))

@@ -2,7 +2,7 @@
 import { checkOptions } from '../check-options.ts'
 import type { Timer } from '../../io/index.ts'
 import { CoalescingTask, LogError } from '../../log/index.ts'
-import { ChangeFeed, checkIsObject, FOLLOW_OPTIONS, isOffset } from './changes.ts'
+import { ChangeFeed, FOLLOW_OPTIONS, isOffset } from './changes.ts'
 import type { Changes, ChangeSource } from './changes.ts'
 import type { ChangeReader, FollowOptions } from './contracts.ts'
 import type { Retention } from './retention.ts'
@@ -50,7 +50,6 @@ export class NamedReader<Change, Result> implements ChangeReader<Change> {
   }
 
   async *changes(options: FollowOptions = {}): Changes<Change, Result> {
-    checkIsObject('changes', options)
     checkOptions('call changes', options, FOLLOW_OPTIONS)
     const onPassed = (offset: number): void => {
       if (offset !== this.#offset) return

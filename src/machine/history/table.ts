@@ -21,8 +21,7 @@ export interface ReaderPosition {
   readonly results?: true
   /**
    * Only for a store's subscriber, which may stop between two transactions of one record: the position
-   * of the last one that it has handled in the record at `offset`. Highwater 0.6 ignores this field,
-   * and delivers that whole record again.
+   * of the last one that it has handled in the record at `offset`.
    */
   readonly handledLast?: string
 }

@@ -1,4 +1,4 @@
-/** What compiled against 0.4, before readers had results. The type check runs these. */
+/** Code that reads no results need not name them. The type check runs these. */
 import { expectTypeOf, test } from 'vitest'
 import type {
   ChangeReader,

@@ -44,7 +44,6 @@ export type {
   StateMachine,
   StateMachineOptions,
   TailOptions,
-  UpgradeOptions,
 } from '../api.ts'
 export type {
   ReadOnlyHistory,

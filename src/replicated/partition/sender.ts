@@ -264,7 +264,7 @@ export class Sender {
 
   #checked(node: NodeConnection): NodeConnection {
     if (servesAppendAtEnd(node)) return node
-    const message = `Cannot use the options ifEnd and exclusive on '${this.#partition.topic.name}': they need Highwater, and its leader ${node.host}:${node.port} is Apache Kafka or an older Highwater`
+    const message = `Cannot use the options ifEnd and exclusive on '${this.#partition.topic.name}': they need Highwater, and its leader ${node.host}:${node.port} is Apache Kafka`
     throw new LogError('UNSUITABLE', message)
   }
 

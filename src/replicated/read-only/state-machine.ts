@@ -6,8 +6,6 @@ import type { ClusterClient } from '../../client/index.ts'
 import { LogError } from '../../log/index.ts'
 import {
   AppliedState,
-  CALL_OPTIONS,
-  checkOptions,
   defineBuiltIn,
   defineMachine,
   disableWriteMethods,
@@ -16,17 +14,16 @@ import {
   MachineStatus,
   receiveSnapshot,
   RuleCheck,
+  ShellWithReaders,
   shownStateOf,
 } from '../../machine/index.ts'
 import type {
   BuiltInMachine,
-  ChangesOptions,
-  OpenReaderOptions,
   ReadSnapshot,
   ShownState,
   SnapshotReader,
 } from '../../machine/index.ts'
-import type { CallOptions, LogSettings, MachineSettings } from '../api.ts'
+import type { LogSettings, MachineSettings } from '../api.ts'
 import { abortable } from '../errors.ts'
 import { Follower } from '../follower.ts'
 import { ReplicatedLog } from '../log.ts'
@@ -41,10 +38,10 @@ export function hasRules(settings: object): boolean {
   return ['initial', 'apply'].some((name) => Reflect.get(settings, name) !== undefined)
 }
 
-export class ReadOnlyMachine<State extends object, Change> implements ReadOnlyStateMachine<
-  State,
-  Change
-> {
+export class ReadOnlyMachine<State extends object, Change>
+  extends ShellWithReaders<State, Change, unknown>
+  implements ReadOnlyStateMachine<State, Change>
+{
   readonly log: ReplicatedLog
   readonly #storage: LogStorage
   readonly #applied: AppliedState | LogVersions
@@ -54,19 +51,9 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
   #shown: ShownState | null = null
 
   private constructor(storage: LogStorage, applied: AppliedState | LogVersions) {
-    const log = (this.log = new ReplicatedLog(storage))
+    const log = new ReplicatedLog(storage)
     const status = new MachineStatus(`'${log.name}'`, storage.records.client.io.clock)
-    this.#storage = storage
-    this.#applied = applied
-    this.#status = status
-    this.#follower = new Follower(storage, {
-      status,
-      applied,
-      loadSnapshot: () => this.#loadSnapshot(),
-      apply: (batches) => this.#apply(batches),
-      fail: (error) => this.#fail(error),
-    })
-    this.#history = new History(
+    const history = new History<Change>(
       {
         log,
         applied,
@@ -75,6 +62,33 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
       },
       storage.retention,
     )
+    const state = () => this.#state()
+    // Only the state needs a migration, so the other two must not wait for one, nor fail with it.
+    const shown = {
+      get state() {
+        return state()
+      },
+      get end() {
+        return applied.end
+      },
+      get version() {
+        return applied instanceof AppliedState ? applied.versionAtOpening : applied.version
+      },
+    }
+    const sync = (signal?: AbortSignal) => this.#follower.sync(log, signal)
+    super({ status, history, shown: () => shown, sync, close: () => this.#close() })
+    this.log = log
+    this.#storage = storage
+    this.#applied = applied
+    this.#status = status
+    this.#history = history
+    this.#follower = new Follower(storage, {
+      status,
+      applied,
+      loadSnapshot: () => this.#loadSnapshot(),
+      apply: (batches) => this.#apply(batches),
+      fail: (error) => this.#fail(error),
+    })
     disableWriteMethods(this, ['commit', 'snapshot', 'erase', 'upgrade', 'removeReader'])
   }
 
@@ -125,64 +139,19 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
     }
   }
 
-  get state(): Readonly<State> {
-    const applied = this.#applied
-    this.#status.throwIfFailed()
-    if (applied instanceof LogVersions) {
-      const message = `Cannot read the state of '${this.log.name}': it was opened without initial and apply. Pass the writer's rules`
-      throw new LogError('INVALID', message)
-    }
-    this.#shown = shownStateOf(applied, this.#shown ?? applied)
-    return this.#shown.state as State
-  }
-
   /** No part of {@link ReadOnlyStateMachine}. */
   get retention(): LogStorage['retention'] {
     return this.#storage.retention
   }
 
-  get appliedEnd(): number {
-    return this.#applied.end
-  }
-
-  get version(): number {
+  #state(): object {
     const applied = this.#applied
-    return applied instanceof AppliedState ? applied.versionAtOpening : applied.version
-  }
-
-  async sync(options: CallOptions = {}): Promise<void> {
-    this.#status.checkOpen()
-    await this.log.sync(options)
-    await this.#follower.reach(this.log.end, options.signal)
-  }
-
-  async waitFor(
-    condition: (state: Readonly<State>) => boolean,
-    options: CallOptions = {},
-  ): Promise<void> {
-    checkOptions('call waitFor', options, CALL_OPTIONS)
-    this.#status.checkOpen()
-    await this.#status.until(() => condition(this.state), options.signal)
-  }
-
-  changes(options?: ChangesOptions) {
-    return this.#history.changes(options)
-  }
-
-  openReader(name: string, options?: OpenReaderOptions) {
-    return this.#history.openReader(name, options)
-  }
-
-  readers() {
-    return this.#history.readers()
-  }
-
-  close(): Promise<void> {
-    return (this.#status.closing ??= this.#close())
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+    if (applied instanceof LogVersions) {
+      const message = `Cannot read the state of '${this.log.name}': it was opened without initial and apply. Pass the writer's rules`
+      throw new LogError('INVALID', message)
+    }
+    this.#shown = shownStateOf(applied, this.#shown ?? applied)
+    return this.#shown.state
   }
 
   async #close(): Promise<void> {

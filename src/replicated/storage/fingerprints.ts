@@ -76,14 +76,14 @@ export class Fingerprints {
   }
 
   /** Rejects with LogError. */
-  async write(fingerprint: Fingerprint): Promise<void> {
+  write(fingerprint: Fingerprint): Promise<void> {
+    return this.add(fingerprint, this.#keepsEarlier ? 0 : this.#checkedEnd)
+  }
+
+  /** Like {@link write}, but by default it replaces no others. */
+  async add(fingerprint: Fingerprint, checkedEnd = 0): Promise<void> {
     await this.#right.check()
-    await this.#writer.commit([
-      {
-        key: String(this.#keepsEarlier ? 0 : this.#checkedEnd),
-        value: encodeFingerprint(fingerprint),
-      },
-    ])
+    await this.#writer.commit([{ key: String(checkedEnd), value: encodeFingerprint(fingerprint) }])
   }
 }
 

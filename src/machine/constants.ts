@@ -1,0 +1,105 @@
+/**
+ * Finds the constants among the results of `apply`, so that they are not copied, and
+ * `result === REFUSED` holds also if the program has not frozen that object.
+ *
+ * An object that the state does not hold needs no copy. Only a pass over the state shows that, which is
+ * too slow for each commit. But a constant is unlike the earlier results when it first comes. So the
+ * state is searched only for the first few objects with the same keys and booleans, and for the first
+ * few values of each of their fields.
+ */
+import { isObject, isPlain } from './encoding/copy-result.ts'
+import { nodeUtil } from './node-util.ts'
+
+const FEW = 8
+/** A constant is small. No more values of a result are looked at. */
+const VALUES_MAX = 50
+/** Results whose keys are data would be new for ever. */
+const SEARCHES_MAX = 200
+
+/** What the objects with the same keys and booleans have had so far. */
+interface Shape {
+  objectCount: number
+  /** By the index of the key. */
+  readonly values: Array<Set<unknown>>
+}
+
+export class Constants {
+  readonly known = new WeakSet<object>()
+  readonly #shapes = new Map<number, Shape>()
+  #searchCount = 0
+  #valuesLeft = 0
+
+  /** Call it right after `apply`. */
+  learn(result: unknown, state: object): void {
+    if (!isObject(result) || this.#searchCount === SEARCHES_MAX) return
+    try {
+      this.#valuesLeft = VALUES_MAX
+      if (!this.#note(result)) return
+      this.#searchCount += 1
+      const parts = partsOf(result)
+      removeHeld(parts, state)
+      // The children come after their parents.
+      for (const part of [...parts].toReversed())
+        if (Object.values(part).every((it) => !isObject(it) || this.known.has(it)))
+          this.known.add(part)
+    } catch {
+      // A getter or a proxy has thrown, which must not fail the commit.
+    }
+  }
+
+  /** Remembers an object and its children. True if one of them is unlike the earlier ones. */
+  #note(object: object): boolean {
+    if (!isPlain(object) || this.known.has(object)) return false
+    const fields = object as Record<string, unknown>
+    const keys = keysOf(object, this.#valuesLeft)
+    if ((this.#valuesLeft -= keys.length + 1) < 0) return false
+    let hash = Array.isArray(object) ? 1 : 0
+    for (const key of keys) {
+      const value = fields[key]
+      const flag = typeof value === 'boolean' ? Number(value) : 2
+      hash = (hash * 31 + (key.length << 12) + (key.charCodeAt(0) << 2) + flag) & 0xffffff
+    }
+    let shape = this.#shapes.get(hash)
+    if (shape === undefined) this.#shapes.set(hash, (shape = { objectCount: 0, values: [] }))
+    let isNew = shape.objectCount++ < FEW
+    for (let index = 0; index < keys.length; index++) {
+      const value = fields[keys[index] as string]
+      const seen = (shape.values[index] ??= new Set())
+      if (isObject(value)) isNew = this.#note(value) || isNew
+      else if (seen.size < FEW && seen.size < seen.add(value).size) isNew = true
+    }
+    return isNew
+  }
+}
+
+/** It does not list the keys of an array with more than `max` items. */
+function keysOf(object: object, max: number): string[] {
+  return Array.isArray(object) && object.length > max ? [] : Object.keys(object)
+}
+
+/** The first plain objects and arrays of a result, the outer ones first. */
+function partsOf(result: object): Set<object> {
+  const parts = new Set([result])
+  for (const part of parts)
+    for (const child of Object.values(part) as unknown[])
+      if (isObject(child) && isPlain(child) && parts.size < VALUES_MAX) parts.add(child)
+  return parts
+}
+
+/** Removes the objects that the state holds. It cannot look into private fields and closures. */
+function removeHeld(parts: Set<object>, state: object): void {
+  /** Only those with children, which are all that a cycle can have. */
+  const visited = new Set<object>()
+  const unvisited = [state]
+  for (let next = unvisited.pop(); next && parts.size > 0; next = unvisited.pop()) {
+    parts.delete(next)
+    if (ArrayBuffer.isView(next) || visited.has(next)) continue
+    const { length } = unvisited
+    const children: unknown[] = Array.isArray(next) ? next : Object.values(next)
+    for (const child of children) if (isObject(child)) unvisited.push(child)
+    if (!isPlain(next) && (nodeUtil().types.isMap(next) || nodeUtil().types.isSet(next)))
+      for (const entry of next.entries())
+        for (const it of entry) if (isObject(it)) unvisited.push(it)
+    if (unvisited.length > length) visited.add(next)
+  }
+}
