@@ -344,7 +344,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Free some inodes or correct the rights, and restart the node. Until then use `--bootstrap`.',
   ],
   'node.data.misplaced': [
-    "A new node has found a node's data below its log directory, or on a volume of its container. Or, in the image, a log directory is on no volume.",
+    "A new node has found another node's data on a volume of its container. Or, in the image, a log directory is on no volume.",
     'Make `log.dirs` name the folder with your data, [on a volume](../operations/deploy.md#in-place-of-another-image).',
   ],
   'node.formatted': ['The node formatted its empty directories at its first start.'],

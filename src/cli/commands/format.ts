@@ -6,8 +6,8 @@ import type { Io } from '../../io/index.ts'
 import { metadataRecord, metadataVersionName } from '../../metadata/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
 import {
+  checkDataPlace,
   fromCommandLine,
-  misplacedDataWarnings,
   readFormatNode,
   withProvidedValues,
 } from '../../node/index.ts'
@@ -98,8 +98,7 @@ async function format(options: Options): Promise<void> {
   const users = [...(options.addScram ?? []), ...(options.addScramFile ?? []).flatMap(readUsers)]
   const records = await Promise.all(users.map((it) => scramRecord(it, level, io)))
   const dirs = [...new Set([...node.dirs, node.metadataLogDir])]
-  for (const warning of misplacedDataWarnings(io.disk, dirs, sources))
-    printErr(`warning: ${warning}\n`)
+  for (const warning of checkDataPlace(io.disk, dirs, sources)) printErr(`warning: ${warning}\n`)
   const directories = await formatDirectories(io, { ...plan, records })
   if (options.format === 'json') return printJson({ clusterId, nodeId: plan.nodeId, directories })
   const version = metadataVersionName(level)

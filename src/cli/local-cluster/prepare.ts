@@ -1,6 +1,7 @@
 import { randomUuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
 import { checkNoUnfinishedRestore, withLockedDirs } from '../../log/index.ts'
+import { checkDataPlace, checkFolderNames } from '../../node/index.ts'
 import { formatDirectories, readIdentity } from '../../quorum/index.ts'
 import { UsageError } from '../failure.ts'
 import type { LocalNode } from './plan.ts'
@@ -11,12 +12,13 @@ import type { LocalNode } from './plan.ts'
  *
  * @throws UsageError if `dataDir` belongs to a single node, only some directories are formatted, or
  *   they belong to different clusters
- * @throws QuorumError, LogError, DiskError
+ * @throws ConfigError, QuorumError, LogError, DiskError
  */
 export async function prepareLocalCluster(
   dataDir: string,
   nodes: readonly LocalNode[],
 ): Promise<void> {
+  checkFolderNames(nodeDisk, [dataDir])
   checkDataDir(dataDir, nodes)
   const isFormatted = nodes.every(({ logDir }) => readIdentity(nodeDisk, logDir) !== null)
   // One lock for all nodes, so that two first starts cannot give them different cluster ids.
@@ -47,6 +49,7 @@ async function formatIfNew(dataDir: string, nodes: readonly LocalNode[]): Promis
       `Cannot start the cluster: ${dirs} ${missing.length === 1 ? 'is' : 'are'} empty, but others belong to cluster ${clusterId}. A node that lost its disk is formatted by hand: highwater format --cluster-id ${clusterId}`,
     )
   }
+  checkDataPlace(nodeDisk, [dataDir], [])
   const deps = { disk: nodeDisk, clock: nodeClock, entropy: nodeEntropy }
   const newId = randomUuid((size) => nodeEntropy.randomBytes(size))
   for (const { id, logDir } of nodes) {

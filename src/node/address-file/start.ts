@@ -17,7 +17,7 @@ import type { RunningNode } from '../node-core.ts'
 import { startNode } from '../start-node.ts'
 import type { LockedNode, OnLocked, StartHooks } from '../start-node.ts'
 import { allDirectories, storedIdentity } from '../storage/identity.ts'
-import { misplacedDataWarnings } from '../storage/misplaced-data.ts'
+import { checkDataPlace } from '../storage/misplaced-data.ts'
 import { ADDRESS_FILE, ADDRESS_LOCK, describeOwner, readRunningNode } from './format.ts'
 import type { Addresses, AddressFile, Ports, Sharing } from './format.ts'
 
@@ -43,7 +43,7 @@ export async function startWithAddressFile(
   const onChecked: StartHooks['onChecked'] = ({ disk, telemetry }, config) => {
     // First its refusals, which have better advice, as for the directory of `start --nodes`.
     storedIdentity(disk, config)
-    for (const warning of misplacedDataWarnings(disk, allDirectories(config), sources))
+    for (const warning of checkDataPlace(disk, allDirectories(config), sources))
       telemetry.log('warn', 'node.data.misplaced', warning)
   }
   const starting = startNode(io, sources, givenUp, { ...hooks, onChecked, onLocked })

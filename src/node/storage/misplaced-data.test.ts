@@ -1,9 +1,14 @@
 import { expect, test } from 'vitest'
 import { TestWorld } from '../test-world.fixture.ts'
-import { misplacedDataWarnings } from './misplaced-data.ts'
+import { checkDataPlace } from './misplaced-data.ts'
 
 /** @param volumes null outside the image */
-function warningsOf(dirs: string[], nodes: string[], volumes: string[] | null): string[] {
+function warningsOf(
+  dirs: string[],
+  nodes: string[],
+  volumes: string[] | null,
+  isNamed = true,
+): string[] {
   const { disk } = new TestWorld().io
   const write = (dir: string, name: string, text = ''): void => {
     disk.makeDirectory(dir)
@@ -13,17 +18,26 @@ function warningsOf(dirs: string[], nodes: string[], volumes: string[] | null): 
   write('/etc', 'hosts')
   const mounts = ['/', '/proc', '/dev/shm', '/etc/hosts', ...(volumes ?? ['/other'])]
   write('/proc/self', 'mounts', mounts.map((path) => `/dev/sda ${path} ext4 rw 0 0\n`).join(''))
-  const origin = volumes === null ? 'file' : 'image'
-  return misplacedDataWarnings(disk, dirs, [{ origin, properties: new Map() }])
+  const properties = new Map([['log.dirs', dirs.join()]])
+  return checkDataPlace(disk, dirs, [
+    ...(volumes === null ? [] : [{ origin: 'image', properties } as const]),
+    ...(isNamed ? [{ origin: 'file', properties } as const] : []),
+  ])
 }
 
 test.for<[string, string, string[] | null]>([
   ['/v', '/v/data', null],
   ['/v', '/v/kafka/data', ['/v']],
+])('%s is not formatted above the data in %s', ([dir, old, volumes]) => {
+  expect(() => warningsOf([dir], [old], volumes)).toThrow(`data in ${old}. `)
+})
+
+test.for<[string, string, string[]]>([
   ['/v/data', '/v', ['/v']],
   ['/v/new', '/v/old', ['/v']],
   ['/v', '/my disk/kafka-log0', ['/v', '/my\\040disk']],
-])('a new node in %s names the data in %s', ([dir, old, volumes]) => {
+])('%s is formatted beside the data in %s only if the user has named it', ([dir, old, volumes]) => {
+  expect(() => warningsOf([dir], [old], volumes, false)).toThrow(`data in ${old}. `)
   expect(warningsOf([dir], [old], volumes)).toEqual([expect.stringContaining(`data in ${old}. `)])
 })
 
@@ -39,4 +53,23 @@ test.for<[string, string[], string[], string[] | null]>([
   ['other nodes of a machine', ['/v/2'], ['/v/1', '/other'], null],
 ])('a node does not warn of %s', ([, dirs, nodes, volumes]) => {
   expect(warningsOf(dirs, nodes, volumes)).toEqual([])
+})
+
+test.for([
+  ['/v/data # the big disk', 'A comment'],
+  ['/v/data # on /dev/sdb', 'A comment'],
+  ['/v/data ; the big disk', 'A comment'],
+  ['/cwd/"/v/data"', 'without quotes'],
+  ["/cwd/'data'", 'without quotes'],
+  ['/cwd/~/data', 'neither ~'],
+  ['/cwd/$HOME/data', 'nor a variable'],
+  ['/v/node-${ID}', 'nor a variable'],
+] as const)('%s is not created, but is used if it exists', ([dir, advice]) => {
+  expect(() => warningsOf([dir], [], null)).toThrow(advice)
+  expect(() => warningsOf(['/w', dir], ['/w'], null)).toThrow(advice)
+  expect(warningsOf([dir], [dir], null)).toEqual([])
+})
+
+test.for(["/home/o'neil/my data", '/RUNNER~1/data', '/Project #2/data'])('%s is created', (dir) => {
+  expect(warningsOf([dir], ['/Project #2/other'], null)).toEqual([])
 })

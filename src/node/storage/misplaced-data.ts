@@ -1,13 +1,12 @@
-/**
- * Warns where `log.dirs` and the data seem to have missed each other, as after a change of image.
- * It refuses nothing, because a new node beside an old one may be just what the operator wants.
- */
+/** Keeps a node from beginning empty where `log.dirs` has missed its data, as after a change of image. */
 import { posix } from 'node:path'
 import { manualPage } from '../../base/index.ts'
 import { realPathSoFar } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
+import { ConfigError } from '../config/config-error.ts'
 import type { PropertySource } from '../config/server-properties.ts'
 import { someOf, unlessUnreadable } from './evidence.ts'
+import { whyNotToCreate } from './folder-names.ts'
 
 /** Bitnami's volume has its node in `kafka/data`. */
 const DEPTH_MAX = 2
@@ -15,26 +14,45 @@ const DEPTH_MAX = 2
 const SUBFOLDERS_MAX = 50
 const NO_VOLUME = /^\/($|(proc|sys|dev)(\/|$))/
 
+/** Throws ConfigError for a directory that is missing, and whose path looks like a mistake. */
+export function checkFolderNames(disk: Disk, dirs: readonly string[]): void {
+  const reasons = dirs.flatMap((dir) => whyNotToCreate(disk, dir) ?? [])
+  if (reasons.length > 0) throw new ConfigError(reasons.join('\n'))
+}
+
 /**
- * Call it before anything is formatted.
+ * Call it before anything is created. Throws ConfigError, and returns warnings.
  *
  * @param dirs all directories of the node
  */
-export function misplacedDataWarnings(
+export function checkDataPlace(
   disk: Disk,
   dirs: readonly string[],
   sources: readonly PropertySource[],
 ): string[] {
+  checkFolderNames(disk, dirs)
   const [volumes] = sources.some(({ origin }) => origin === 'image')
     ? unlessUnreadable(() => readVolumes(disk))
     : []
   const warnings: string[] = []
-  const searched = dirs.some((dir) => isFormatted(disk, dir)) ? [] : [...dirs, ...(volumes ?? [])]
-  const found = new Set(searched.flatMap((dir) => findNodes(disk, dir, DEPTH_MAX)))
-  if (found.size > 0) {
-    warnings.push(
-      `This node begins empty in ${dirs.join(', ')}, but there is a node's data in ${someOf([...found])}. To use that data, stop this node before clients write to it, and name that folder in log.dirs (${manualPage('docs/operations/deploy.md', 'In place of another image')})`,
-    )
+  if (!dirs.some((dir) => isFormatted(disk, dir))) {
+    const nodesIn = (places: readonly string[]): string[] => [
+      ...new Set(places.flatMap((dir) => findNodes(disk, dir, DEPTH_MAX))),
+    ]
+    const [below, beside] = [nodesIn(dirs), nodesIn(volumes ?? [])]
+    const found = `there is a node's data in ${someOf(below.length > 0 ? below : beside)}`
+    const page = manualPage('docs/operations/deploy.md', 'In place of another image')
+    // Several nodes may share a volume, but then each names its folder.
+    if (below.length > 0 || (beside.length > 0 && !namesLogDirs(sources))) {
+      throw new ConfigError(
+        `Cannot format ${dirs.join(', ')}: ${found}. Name that folder in log.dirs to use it, or an empty one to begin anew (${page})`,
+      )
+    }
+    if (beside.length > 0) {
+      warnings.push(
+        `This node begins empty in ${dirs.join(', ')}, but ${found}. To use that data, stop this node before clients write to it, and name that folder in log.dirs (${page})`,
+      )
+    }
   }
   if (volumes === undefined) return warnings
   for (const dir of dirs) {
@@ -45,6 +63,13 @@ export function misplacedDataWarnings(
     )
   }
   return warnings
+}
+
+function namesLogDirs(sources: readonly PropertySource[]): boolean {
+  return sources.some(
+    ({ origin, properties }) =>
+      origin !== 'image' && (properties.has('log.dirs') || properties.has('log.dir')),
+  )
 }
 
 /** The container's mount points. The file has octal escapes for spaces: fstab(5). */

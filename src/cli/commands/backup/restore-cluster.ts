@@ -5,7 +5,12 @@ import type { NewBroker, RestoreReport, RestoreTarget } from '../../../backup/re
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
 import type { Io } from '../../../io/index.ts'
 import { mayBeSecret } from '../../../metadata/index.ts'
-import { fromCommandLine, readRestoreNode, withProvidedValues } from '../../../node/index.ts'
+import {
+  checkFolderNames,
+  fromCommandLine,
+  readRestoreNode,
+  withProvidedValues,
+} from '../../../node/index.ts'
 import { readIdentity } from '../../../quorum/index.ts'
 import { note, parsePairs, printJson, printText } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
@@ -47,6 +52,8 @@ export async function restoreCluster(
 ): Promise<void> {
   const { initialControllers } = options
   const nodes = nodesOf(io, options)
+  for (const { dirs, metadataLogDir } of nodes)
+    checkFolderNames(io.disk, [...new Set([...dirs, metadataLogDir])])
   const isText = options.format === 'text'
   const others = (report: RestoreReport) => commandForOthers(report, url, nodes, options)
   const startedMs = io.clock.monotonicMs()

@@ -9,6 +9,7 @@ import { DiskError, inMicrotask, nodeClock, nodeDisk, realPathOf } from '../../.
 import type { Telemetry } from '../../../io/index.ts'
 import { describeOwner } from '../../address-file/format.ts'
 import type { Addresses } from '../../address-file/format.ts'
+import { whyNotToCreate } from '../../storage/folder-names.ts'
 import type { EmbeddedNode, LogLine, NodeOptions } from '../api.ts'
 import { aborted, NodeError } from '../errors.ts'
 import type { Setup } from '../link.ts'
@@ -230,6 +231,8 @@ function openDirectory({ data, config, settings }: Setup): string {
   }
   const dir = resolve((named ?? first('log.dir') ?? './data').trim())
   try {
+    const refusal = whyNotToCreate(nodeDisk, dir)
+    if (refusal !== null) throw new NodeError('INVALID_CONFIG', refusal)
     nodeDisk.makeDirectory(dir)
     return realPathOf(dir)
   } catch (error) {
