@@ -3,12 +3,26 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
-import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
+import type { ClusterOptions } from '../harness/cluster.ts'
 import { INSTALL_TIMEOUT_MS } from '../harness/install.ts'
 import { cachedFolder } from '../harness/shared-folders.ts'
 import type { Installed } from '../harness/install.ts'
 import { freePorts, hasProgram, run, runOk, temporaryFolder } from '../harness/processes.ts'
+
+/** The release from which nodes and programs upgrade one by one. */
+export const LAST_RELEASE = '8826f7e5'
+
+/** The restarts of a rolling upgrade of three nodes. Until the last is upgraded, one can return. */
+export const RESTARTS = [
+  { id: 1, isUpgrade: true },
+  { id: 2, isUpgrade: true },
+  { id: 2, isUpgrade: false },
+  { id: 2, isUpgrade: true },
+  { id: 3, isUpgrade: true },
+] as const
+
+const NODES = 3
 
 /** The package bundles these, so they are development dependencies. Its sources need them to run. */
 const BUNDLED =
@@ -40,24 +54,22 @@ function dropDevelopmentTools(file: string): void {
   writeFileSync(file, JSON.stringify({ ...manifest, devDependencies: Object.fromEntries(bundled) }))
 }
 
-/** Starts nodes that `program` has formatted, each with an HTTP port and two log dirs. */
+/** Starts three nodes that `program` has formatted, each with an HTTP port and two log dirs. */
 export async function startEarlier(
   program: string,
-  nodes: number,
-  settings: Settings,
-  settingsOf: (id: number, planned: ReadonlyMap<string, string>) => Settings = () => ({}),
+  options: Pick<ClusterOptions, 'hasDefaults' | 'settings' | 'settingsOf'>,
 ): Promise<HighwaterCluster> {
   const dataDir = temporaryFolder('upgrade')
-  const httpPorts = await freePorts(nodes)
+  const httpPorts = await freePorts(NODES)
   const cluster = await HighwaterCluster.create({
-    nodes,
+    ...options,
+    nodes: NODES,
     dataDir,
     program,
-    settings,
     settingsOf: (id, planned) => ({
       'http.listener': `127.0.0.1:${httpPorts[id - 1]}`,
       'log.dirs': `${dataDir}/node-${id},${dataDir}/second-${id}`,
-      ...settingsOf(id, planned),
+      ...options.settingsOf?.(id, planned),
     }),
   })
   const formats = cluster.nodes.map(({ logDir, properties }) => {

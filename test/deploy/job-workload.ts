@@ -51,9 +51,8 @@ interface Program {
 
 export class JobWorkload implements Workload {
   readonly #brokers: string
-  readonly #hasOwnIds: boolean
   readonly #adder = new Repeater(() => Promise.all(this.#programs.map((it) => this.#add(it))))
-  readonly #mailIds: string[] = []
+  readonly #mailIds = [REPEATED_ID]
   readonly #reportIds: string[] = []
   /** By job id: how often its handler has returned. */
   readonly #runCounts = new Map<string, number>()
@@ -63,13 +62,8 @@ export class JobWorkload implements Workload {
   #openQueue: typeof openQueue
   #programs: Program[] = []
 
-  /**
-   * @param earlier the `highwater` command of the earlier commit
-   * @param hasOwnIds gives the queue shared state, whose format is upgraded after the programs
-   */
-  constructor(brokers: string, earlier: string, hasOwnIds: boolean) {
-    this.#hasOwnIds = hasOwnIds
-    if (hasOwnIds) this.#mailIds.push(REPEATED_ID)
+  /** @param earlier the `highwater` command of the earlier commit */
+  constructor(brokers: string, earlier: string) {
     this.#brokers = brokers
     const library: unknown = createRequire(earlier)(join(earlier, '../../queue/package/index.ts'))
     this.#openQueue = (library as { openQueue: typeof openQueue }).openQueue
@@ -84,7 +78,7 @@ export class JobWorkload implements Workload {
   async resume(): Promise<void> {
     while (this.#programs.length < PROGRAMS) this.#programs.push(await this.#startProgram())
     // This job is done after the first time, and its id must keep it from running again.
-    if (this.#hasOwnIds) await this.#programs[0]?.mails.add({ failures: 0 }, { id: REPEATED_ID })
+    await this.#programs[0]?.mails.add({ failures: 0 }, { id: REPEATED_ID })
     await this.#adder.start()
     await this.#whenAllWork()
   }
@@ -97,9 +91,6 @@ export class JobWorkload implements Workload {
       await closeProgram(earlier)
       await this.#whenAllWork()
     }
-    if (!this.#hasOwnIds) return
-    const upgrade = () => this.#programs[0]?.mails.upgrade().then(() => true)
-    await eventually('the upgrade of the queue', upgrade, PATIENCE_MS)
   }
 
   async pauseAndCheck(): Promise<void> {
@@ -136,7 +127,7 @@ export class JobWorkload implements Workload {
   }
 
   #add({ mails, reports }: Program): Promise<unknown> {
-    const idOf = (index: number) => (this.#hasOwnIds && index % 2 === 0 ? { id: randomUUID() } : {})
+    const idOf = (index: number) => (index % 2 === 0 ? { id: randomUUID() } : {})
     return Promise.all([
       ...MAILS.map(async ({ delayMs, failures }, index) =>
         this.#mailIds.push(await mails.add({ failures }, { delayMs, ...idOf(index) })),

@@ -3,7 +3,7 @@
  * library of an earlier commit. Every confirmed transfer must keep its row and its answer, in the running
  * programs and in a new one, and must reach the subscriber.
  *
- * A program with this version also sends a mail for each to an outbox, whose `done` must run exactly once.
+ * Each also sends a mail to an outbox, whose `done` must run exactly once.
  */
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
@@ -31,14 +31,9 @@ interface Tables {
   mailed: number
   mails: Outbox<string>
 }
-type Wallet = Store<Tables, string>
+type Wallet = Store<Tables>
 
-interface Program {
-  readonly wallet: Wallet
-  readonly hasOutbox: boolean
-}
-
-const MAILS: OutboxOptions<Tables, string, unknown, string> = {
+const MAILS: OutboxOptions<Tables, string> = {
   concurrency: 10,
   handle() {},
   done: (tx, _result, { value }) => tx.set('mailed', value, (tx.get('mailed', value) ?? 0) + 1),
@@ -47,10 +42,9 @@ const MAILS: OutboxOptions<Tables, string, unknown, string> = {
 export class StoreWorkload implements Workload {
   readonly #brokers: string
   readonly #customers = new Repeater(() => Promise.all(this.#programs.map((it) => this.#book(it))))
-  readonly #programs: Program[] = []
+  readonly #programs: Wallet[] = []
   /** The id of each transfer, at the number that it was told. */
   readonly #confirmed: string[] = []
-  readonly #mailedIds: string[] = []
   /** The ids that the subscriber has got, in any program. */
   readonly #delivered = new Set<string>()
   readonly #warnings = new Set<string>()
@@ -66,36 +60,34 @@ export class StoreWorkload implements Workload {
 
   get summary(): string {
     const warnings = [...this.#warnings].join(', ') || 'no warning'
-    return `${this.#count} transfers kept their numbers, ${this.#mailedIds.length} mails done once; onEvent got ${warnings}`
+    return `${this.#count} transfers kept their numbers, and their mails were done once; onEvent got ${warnings}`
   }
 
   async resume(): Promise<void> {
     while (this.#programs.length < PROGRAMS) this.#programs.push(await this.#startProgram())
     await this.#customers.start()
-    await this.#programs[0]?.wallet.snapshot()
+    await this.#programs[0]?.snapshot()
   }
 
-  /** One by one, so that both libraries share the store for a while. Its format follows under load. */
+  /** One by one, so that both libraries share the store for a while. */
   async upgradePrograms(): Promise<void> {
     this.#library = current
     for (const [index, earlier] of this.#programs.entries()) {
       this.#programs[index] = await this.#startProgram()
-      await earlier.wallet.close()
+      await earlier.close()
       await Promise.all(this.#programs.map((it) => this.#book(it)))
     }
-    await this.#programs[0]?.wallet.upgrade()
-    await Promise.all(this.#programs.map((it) => this.#book(it)))
   }
 
   async pauseAndCheck(): Promise<void> {
     await this.#customers.stop()
     assert.equal(this.#confirmed.length, this.#count, 'each transfer has a number of its own')
-    await eventually('all events and mails', () => this.#checkSideEffects(), PATIENCE_MS)
+    await eventually('all deliveries and mails', () => this.#checkSideEffects(), PATIENCE_MS)
     const numbers = Object.fromEntries(this.#confirmed.map((id, number) => [id, number]))
-    const mailed = Object.fromEntries(this.#mailedIds.map((id) => [id, 1]))
+    const mailed = Object.fromEntries(this.#confirmed.map((id) => [id, 1]))
     const newcomer = await this.#open({})
     try {
-      for (const wallet of [...this.#programs.map((it) => it.wallet), newcomer]) {
+      for (const wallet of [...this.#programs, newcomer]) {
         await wallet.sync()
         assert.deepEqual(rowsOf(wallet, 'transfers'), numbers)
         assert.deepEqual(rowsOf(wallet, 'mailed'), mailed)
@@ -111,12 +103,12 @@ export class StoreWorkload implements Workload {
 
   async close(): Promise<void> {
     const programs = this.#programs.splice(0)
-    await Promise.all([this.#customers.stop(), ...programs.map(({ wallet }) => wallet.close())])
+    await Promise.all([this.#customers.stop(), ...programs.map((it) => it.close())])
   }
 
-  #open(options: Pick<StoreOptions<Tables, string>, 'subscribers' | 'outboxes'>): Promise<Wallet> {
+  #open(options: Pick<StoreOptions<Tables>, 'subscribers' | 'outboxes'>): Promise<Wallet> {
     const attempt = () =>
-      this.#library.openStore<Tables, string>('wallet', {
+      this.#library.openStore<Tables>('wallet', {
         ...options,
         brokers: this.#brokers,
         tables: ['counters', 'transfers', 'mailed'],
@@ -125,40 +117,35 @@ export class StoreWorkload implements Workload {
     return eventually('the store', attempt, PATIENCE_MS)
   }
 
-  async #startProgram(): Promise<Program> {
-    // The earlier library refuses the option.
-    const hasOutbox = this.#library === current
-    const wallet = await this.#open({
+  #startProgram(): Promise<Wallet> {
+    return this.#open({
       subscribers: {
-        ledger: ({ events }) => {
-          for (const { value } of events) this.#delivered.add(value)
+        ledger: ({ writes }) => {
+          for (const { table, key } of writes) if (table === 'transfers') this.#delivered.add(key)
         },
       },
-      ...(hasOutbox && { outboxes: { mails: MAILS } }),
+      outboxes: { mails: MAILS },
     })
-    return { wallet, hasOutbox }
   }
 
-  async #book({ wallet, hasOutbox }: Program): Promise<void> {
+  async #book(wallet: Wallet): Promise<void> {
     const id = `transfer-${this.#count++}`
     const number = await wallet.transact(
       (tx) => {
         const next = tx.get('counters', 'transfers') ?? 0
         tx.set('counters', 'transfers', next + 1)
         tx.set('transfers', id, next)
-        tx.emit(id)
-        if (hasOutbox) tx.send('mails', id)
+        tx.send('mails', id)
         return next
       },
       { id, request: null },
     )
     this.#confirmed[number] = id
-    if (hasOutbox) this.#mailedIds.push(id)
   }
 
   async #checkSideEffects(): Promise<true> {
     assert.deepEqual(this.#delivered, new Set(this.#confirmed))
-    for (const { wallet } of this.#programs.filter((it) => it.hasOutbox)) {
+    for (const wallet of this.#programs) {
       await wallet.sync()
       const waitingCount = wallet.read((view) => view.count('mails'))
       assert.equal(waitingCount, 0, `${waitingCount} mails wait`)

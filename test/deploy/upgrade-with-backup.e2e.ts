@@ -1,14 +1,10 @@
 /**
- * Three nodes of an earlier commit get this version one by one, and then the earlier one again, under
- * the load of exactly-once-load.py and with a backup. In each mix of versions, the commands of both
- * restore the load's topics from a new point. At the end this version restores the whole cluster onto
- * empty disks, where the load's checks must pass once more.
+ * Three nodes of the last release get this version one by one, and one returns on the way. They are
+ * under the load of exactly-once-load.py, a store, a state machine, a job queue, the schema registry and
+ * a backup. At the end this version restores the whole cluster onto empty disks, where the load's
+ * checks must pass once more.
  *
- * With 0.1, each side of `protocol/extensions/legacy-encodings.ts` meets the real other. With 0.2, a job queue and
- * the schema registry are under load too, and from 0.3 on a state machine and a queue with shared state.
- * From 0.6 on there is also a store.
- *
- * Below the depth `long` only 0.6 runs, without the way back and the restores of topics.
+ * At the depth `long`, the commands of both versions also restore the load's topics in each mix.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
@@ -29,7 +25,7 @@ import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { runRounds } from '../soak/rounds.ts'
 import type { CreateScene, Scene } from '../soak/rounds.ts'
-import { installCommit, startEarlier } from './earlier-version.ts'
+import { installCommit, LAST_RELEASE, RESTARTS, startEarlier } from './earlier-version.ts'
 import { JobWorkload, TRIMMED_TOPICS } from './job-workload.ts'
 import { MachineWorkload } from './machine-workload.ts'
 import { SchemaWorkload } from './schema-workload.ts'
@@ -45,73 +41,31 @@ const SETTINGS = {
   'backup.interval.ms': byDepth('3000', '3000', '1000'),
 }
 
-const ROUNDS = byDepth(1, 1, 2) * NODES
-
-interface Release {
-  readonly commit: string
-  readonly what: string
-  readonly tags: string[]
-  readonly hasRegistry?: true
-  readonly workloadsOf: (cluster: HighwaterCluster, earlier: string) => Workload[]
-}
-
-const RELEASES: readonly Release[] = [
-  { commit: 'bd6eeabc', what: 'a backup', tags: ['long'], workloadsOf: () => [] },
-  {
-    commit: 'c93a9008',
-    what: 'a queue, a registry and a backup',
-    tags: ['long'],
-    hasRegistry: true,
-    workloadsOf: (cluster, earlier) => [
-      new JobWorkload(cluster.bootstrap, earlier, false),
-      new SchemaWorkload(cluster),
-    ],
-  },
-  withMachineAndQueue('b0ed1216', ['long']),
-  withMachineAndQueue('31dded0b', ['long']),
-  withMachineAndQueue('fce4ee0b', ['long']),
-  {
-    commit: '2b389f6c',
-    what: 'a store, a state machine, a queue and a backup',
-    tags: [],
-    workloadsOf: ({ bootstrap }, earlier) => [
+test('a rolling upgrade from the last release, with programs and a backup, loses and repeats nothing', async ({
+  annotate,
+}) => {
+  const [earlier = ''] = await required(installCommit(LAST_RELEASE))
+  const url = pathToFileURL(temporaryFolder('backup')).href
+  const figures = { rate: byDepth(20, 20, 500), seed: firstSeed }
+  const create: CreateScene = async (python) => {
+    const ports = await freePorts(NODES)
+    const cluster = await startEarlier(earlier, {
+      settings: { ...SETTINGS, 'backup.url': url },
+      settingsOf: (id) => ({ 'schema.registry.listener': `127.0.0.1:${ports[id - 1]}` }),
+    })
+    const { bootstrap } = cluster
+    const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
+    const load = new Load(python, bootstrap, { ...figures, script })
+    const workloads = [
       new StoreWorkload(bootstrap, earlier),
       new MachineWorkload(bootstrap, earlier),
-      new JobWorkload(bootstrap, earlier, true),
-    ],
-  },
-]
-
-function withMachineAndQueue(commit: string, tags: string[]): Release {
-  return {
-    commit,
-    what: 'a state machine, a queue and a backup',
-    tags,
-    workloadsOf: ({ bootstrap }, earlier) => [
-      new MachineWorkload(bootstrap, earlier),
-      new JobWorkload(bootstrap, earlier, true),
-    ],
+      new JobWorkload(bootstrap, earlier),
+      new SchemaWorkload(cluster),
+    ]
+    return new Upgrade(cluster, load, workloads, earlier, url)
   }
-}
-
-for (const { commit, what, tags, hasRegistry, workloadsOf } of RELEASES) {
-  const title = `a rolling upgrade from ${commit} with ${what} loses and repeats nothing`
-  test(title, { tags }, async ({ annotate }) => {
-    const [earlier = ''] = await required(installCommit(commit))
-    const url = pathToFileURL(temporaryFolder('backup')).href
-    const figures = { rate: byDepth(20, 20, 500), seed: firstSeed }
-    const create: CreateScene = async (python) => {
-      const ports = await freePorts(NODES)
-      const cluster = await startEarlier(earlier, NODES, { ...SETTINGS, 'backup.url': url }, (id) =>
-        hasRegistry ? { 'schema.registry.listener': `127.0.0.1:${ports[id - 1]}` } : {},
-      )
-      const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
-      const load = new Load(python, cluster.bootstrap, { ...figures, script })
-      return new ThereAndBack(cluster, load, workloadsOf(cluster, earlier), earlier, url)
-    }
-    await runRounds({ rounds: ROUNDS, ...figures }, create, annotate)
-  })
-}
+  await runRounds({ rounds: RESTARTS.length, ...figures }, create, annotate)
+})
 
 /** The topics `input-NAME` and `output-NAME`, from one point. */
 interface Restored {
@@ -121,11 +75,8 @@ interface Restored {
   readonly circumstances: string
 }
 
-/**
- * The broker with the oldest registration archives. So on the way there an earlier archiver reads
- * from newer brokers, and on the way back a newer one from earlier brokers.
- */
-class ThereAndBack implements Scene {
+/** The broker with the oldest registration archives, so an earlier archiver reads from newer brokers. */
+class Upgrade implements Scene {
   readonly calmMsMax = 200
   readonly load: Load
   readonly #cluster: HighwaterCluster
@@ -159,8 +110,8 @@ class ThereAndBack implements Scene {
 
   async round(): Promise<void> {
     const round = this.#roundCount++
-    const isUpgrade = round < NODES
-    const node = this.#cluster.node(1 + (round % NODES))
+    const { id, isUpgrade } = RESTARTS[round] ?? assert.fail('there are no more restarts')
+    const node = this.#cluster.node(id)
     await Promise.all(this.#workloads.map((it) => it.resume()))
     await node.stop()
     const stoppedMs = Date.now()
@@ -170,7 +121,7 @@ class ThereAndBack implements Scene {
     await this.#whenHealthy()
     // Every worker commits a transaction in every mix of versions.
     await this.load.nextAck()
-    const areAllUpgraded = round === NODES - 1
+    const areAllUpgraded = round === RESTARTS.length - 1
     if (areAllUpgraded) {
       const doctor = ['doctor', '-b', this.#cluster.bootstrap, '--format', 'json']
       const { stdout } = await this.#backup.command(doctor)
@@ -186,7 +137,7 @@ class ThereAndBack implements Scene {
       await this.#restoreTopics(round, `node ${node.id} ${isUpgrade ? 'upgraded' : 'back'}`)
     await Promise.all(this.#workloads.map((it) => it.pauseAndCheck()))
     if (!areAllUpgraded) return
-    // The archiver of 0.2 takes finished jobs for gaps. That of this version must report none.
+    // Finished jobs are no gaps.
     const { gaps } = await this.#backup.nextPoint()
     assert.deepEqual(
       gaps.filter(({ noticedMs }) => noticedMs > stoppedMs),

@@ -1,8 +1,7 @@
 /**
- * docs/operations/upgrade.md, under the load of exactly-once-load.py: three nodes that an earlier
- * commit has formatted and run get this version one by one, and then the earlier one again.
- *
- * @module-tag long
+ * docs/operations/upgrade.md, under the load of exactly-once-load.py: three nodes that the last release
+ * has formatted and run get this version one by one, and one returns on the way. They set no numbers of
+ * replicas, so the two versions have different defaults.
  */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
@@ -10,22 +9,15 @@ import { join } from 'node:path'
 import { test } from 'vitest'
 
 import {
-  alterConfigs,
-  describeLogDirs,
   healthOf,
   lookAtCluster,
+  minInsyncReplicas,
   problemsOf,
-  updateFeatures,
 } from '../../src/client/admin/index.ts'
-import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../src/metadata/index.ts'
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../src/protocol/index.ts'
 import { TestClient } from '../harness/client.ts'
 import type { ClusterNode, HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
-import { firstSeed } from '../harness/depth.ts'
+import { byDepth, firstSeed } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { projectRoot } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
@@ -33,13 +25,13 @@ import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { runRounds } from '../soak/rounds.ts'
 import type { CreateScene, Scene } from '../soak/rounds.ts'
-import { installCommit, startEarlier } from './earlier-version.ts'
+import { installCommit, LAST_RELEASE, RESTARTS, startEarlier } from './earlier-version.ts'
 
-const COMMIT = '2f6ef72'
 const NODES = 3
-/** Each node there, and each node back. */
-const RESTARTS_PER_TRIP = 2 * NODES
 const PATIENCE_MS = 300_000
+
+/** Two topics with fewer replicas than this version gives by default. */
+const FEW_COPIES = ['one', 'two']
 
 /** So each version opens closed and compacted segments, and metadata snapshots, of the other. */
 const SETTINGS = {
@@ -50,19 +42,18 @@ const SETTINGS = {
   'metadata.log.max.record.bytes.between.snapshots': '4096',
 }
 
-test(`a rolling upgrade from ${COMMIT}, and the way back, lose and repeat nothing`, async ({
+test('a rolling upgrade from the last release loses and repeats nothing, and topics keep their replicas', async ({
   annotate,
 }) => {
-  const [earlier = ''] = await required(installCommit(COMMIT))
-  const rounds = RESTARTS_PER_TRIP * 5
-  const figures = { rate: 2_000, seed: firstSeed }
-  const create: CreateScene = async (python, random) => {
-    const cluster = await startEarlier(earlier, NODES, SETTINGS)
+  const [earlier = ''] = await required(installCommit(LAST_RELEASE))
+  const figures = { rate: byDepth(50, 50, 2_000), seed: firstSeed }
+  const create: CreateScene = async (python) => {
+    const cluster = await startEarlier(earlier, { hasDefaults: true, settings: SETTINGS })
     const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
     const load = new Load(python, cluster.bootstrap, { ...figures, script })
-    return new Trips(cluster, load, earlier, random)
+    return new Upgrade(cluster, load, earlier)
   }
-  await runRounds({ rounds, ...figures }, create, annotate)
+  await runRounds({ rounds: RESTARTS.length, ...figures }, create, annotate)
 })
 
 async function whenInSync({ id, properties }: ClusterNode): Promise<void> {
@@ -75,39 +66,6 @@ async function whenInSync({ id, properties }: ClusterNode): Promise<void> {
   await eventually(`node ${id} in sync`, probe, PATIENCE_MS)
 }
 
-/** Moves each of the broker's replicas to its other log dir, and waits for the end. */
-async function swapLogDirs(client: TestClient, id: number): Promise<void> {
-  const dirs = await describeLogDirs(client, id, null)
-  const swapped = dirs.map(({ path }, index) => ({
-    path,
-    replicas: dirs[1 - index]?.replicas ?? [],
-  }))
-  const node = await client.node(id)
-  await node.send(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, {
-    dirs: swapped.map(({ path, replicas }) => ({
-      path,
-      topics: Array.from(
-        Map.groupBy(replicas, ({ topic }) => topic),
-        ([name, ofTopic]) => ({ name, partitions: ofTopic.map(({ partition }) => partition) }),
-      ),
-    })),
-  })
-  const namesIn = (some: typeof swapped): string[][] =>
-    some.map(({ replicas }) => replicas.map((it) => `${it.topic}-${it.partition}`).toSorted())
-  const countIn = (some: typeof swapped): number => namesIn(some).flat().length
-  // A replica is listed in both log dirs until its move ends. Each move copies dozens of segments,
-  // and they wait for each other, so each has its own deadline.
-  for (let movesLeft = countIn(swapped) - 1; movesLeft >= 0; movesLeft--) {
-    const look = async (): Promise<true> => {
-      const current = await describeLogDirs(client, id, null)
-      assert(countIn(current) <= countIn(swapped) + movesLeft, namesIn(current).join('; '))
-      return true
-    }
-    await eventually(`all but ${movesLeft} moves on node ${id}`, look, PATIENCE_MS)
-  }
-  assert.deepEqual(namesIn(await describeLogDirs(client, id, null)), namesIn(swapped))
-}
-
 async function secondsOf(work: Promise<unknown>): Promise<string> {
   const startMs = performance.now()
   await work
@@ -115,52 +73,48 @@ async function secondsOf(work: Promise<unknown>): Promise<string> {
 }
 
 /** Each round restarts one node with the other version. */
-class Trips implements Scene {
+class Upgrade implements Scene {
   readonly calmMsMax = 500
   readonly load: Load
   readonly #cluster: HighwaterCluster
   readonly #client: TestClient
   readonly #earlier: string
-  readonly #random: () => number
   readonly #notes: string[] = []
-  #isUpgrading = false
-  /** The nodes that have yet to get the version. */
-  #waiting: ClusterNode[] = []
+  /** What each of `FEW_COPIES` has acknowledged. */
+  readonly #written: string[] = []
+  #replicas = new Map<string, unknown>()
   #counts: Record<string, unknown> = {}
 
-  constructor(cluster: HighwaterCluster, load: Load, earlier: string, random: () => number) {
+  constructor(cluster: HighwaterCluster, load: Load, earlier: string) {
     this.load = load
     this.#cluster = cluster
     this.#client = new TestClient(cluster.bootstrap, 10_000)
     this.#earlier = earlier
-    this.#random = random
   }
 
-  prepare(): Promise<void> {
-    return this.#whenHealthy()
+  async prepare(): Promise<void> {
+    await this.#client.createTopic('one', { replicationFactor: 1 })
+    await this.#client.createTopic('two', { replicationFactor: 2 })
+    await this.#whenHealthy()
+    this.#replicas = await this.#listReplicas()
   }
 
   async round(): Promise<void> {
-    if (this.#waiting.length === 0) {
-      this.#isUpgrading = !this.#isUpgrading
-      this.#waiting = [...this.#cluster.nodes]
-    }
-    const [node] = this.#waiting.splice(Math.floor(this.#random() * this.#waiting.length), 1)
-    assert(node)
+    const round = this.#notes.length
+    const { id, isUpgrade } = RESTARTS[round] ?? assert.fail('there are no more restarts')
+    const node = this.#cluster.node(id)
     const stop = await secondsOf(node.stop())
-    node.launch(this.#isUpgrading ? MAIN : this.#earlier)
+    node.launch(isUpgrade ? MAIN : this.#earlier)
     const start = await secondsOf(node.ready())
-    const inSync = await secondsOf(this.#isUpgrading ? whenInSync(node) : this.#whenHealthy())
+    const inSync = await secondsOf(whenInSync(node))
+    await this.#whenHealthy()
     // Every worker commits a transaction in every mix of versions.
     const commits = await secondsOf(this.load.nextAck())
+    await this.#checkTopics(String(round))
+    if (round === RESTARTS.length - 1) await this.#checkNewDefaults()
     this.#notes.push(
-      `node ${node.id} ${this.#isUpgrading ? 'upgraded' : 'back'}: stop ${stop}, start ${start}, in sync ${inSync}, commits ${commits}`,
+      `node ${id} ${isUpgrade ? 'upgraded' : 'back'}: stop ${stop}, start ${start}, in sync ${inSync}, commits ${commits}`,
     )
-    if (!this.#isUpgrading) return
-    await this.#checkNewLevel()
-    if (this.#waiting.length > 0) return
-    await this.#rollLessOften()
-    await this.#useAndUndo(node)
   }
 
   async stop(): Promise<void> {
@@ -203,30 +157,43 @@ class Trips implements Scene {
     await eventually('a healthy cluster', look, PATIENCE_MS)
   }
 
-  /**
-   * A move's time grows with the segments, and the segments grow with the time. If the load's topics
-   * kept rolling every two seconds, each trip on a busy machine would take a multiple of the last.
-   */
-  async #rollLessOften(): Promise<void> {
-    const changes = [{ name: 'segment.ms', value: '20000' }]
-    for (const name of ['input', 'output'])
-      await alterConfigs(this.#client, { kind: 'topic', name }, changes, false)
+  /** By topic: the replicas of each partition. */
+  async #listReplicas(): Promise<Map<string, Array<readonly number[]>>> {
+    const { topics } = await this.#client.metadata(null)
+    return new Map(
+      topics.map(({ name, partitions }) => [
+        name ?? '',
+        partitions
+          .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+          .map((it) => it.replicaNodes),
+      ]),
+    )
   }
 
-  /** Leaves the traces of what only this version can do. The earlier one must cope with them. */
-  async #useAndUndo({ id }: ClusterNode): Promise<void> {
-    await swapLogDirs(this.#client, id)
-    const broker = { kind: 'broker', name: String(id) } as const
-    for (const value of ['*', null]) {
-      await alterConfigs(this.#client, broker, [{ name: 'cordoned.log.dirs', value }], false)
+  async #checkTopics(value: string): Promise<void> {
+    const replicas = await this.#listReplicas()
+    for (const [topic, before] of this.#replicas)
+      assert.deepEqual(replicas.get(topic), before, topic)
+    this.#written.push(value)
+    for (const topic of FEW_COPIES) {
+      await this.#client.mustWrite(topic, value)
+      // The writer retries without idempotence.
+      assert.deepEqual([...new Set(await this.#client.read(topic))], this.#written)
     }
   }
 
-  /** A level that only this version knows is on offer when all nodes run it, and not before. */
-  async #checkNewLevel(): Promise<void> {
-    const levels = [{ name: METADATA_VERSION, level: METADATA_VERSION_LATEST }]
-    const dryRun = (): Promise<void> => updateFeatures(this.#client, levels, 'upgrade', true)
-    if (this.#waiting.length > 0) await assert.rejects(dryRun(), /INVALID_UPDATE_VERSION/)
-    else await eventually('the new level', () => dryRun().then(() => true), PATIENCE_MS)
+  async #checkNewDefaults(): Promise<void> {
+    await this.#client.createTopic('new')
+    const look = async (): Promise<true> => {
+      assert.equal((await this.#listReplicas()).get('new')?.[0]?.length, NODES)
+      const minimums = await minInsyncReplicas(
+        this.#client,
+        [...FEW_COPIES, 'input', 'new'],
+        () => {},
+      )
+      assert.deepEqual(Object.fromEntries(minimums), { one: 1, two: 1, input: 2, new: 2 })
+      return true
+    }
+    await eventually('the new defaults', look)
   }
 }
