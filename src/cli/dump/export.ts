@@ -4,14 +4,12 @@
  */
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { AbortedFilter } from '../../client/consumer/index.ts'
-import type { AbortedTransaction } from '../../client/consumer/index.ts'
-import { isLogAppendTime, readRecords, RecordsError } from '../../records/index.ts'
+import { isControl, isLogAppendTime, readRecords, RecordsError } from '../../records/index.ts'
 import { toJsonLine } from '../../client/decoding/index.ts'
 import { readBatches } from './batches.ts'
 import { fileKind, partitionOfDir } from './file-kind.ts'
-import { dumpTxnIndex } from './index-files.ts'
 import { withFile } from './read-only-file.ts'
+import { uncommittedIn } from './uncommitted.ts'
 
 /** An exported line, or the reason why some records were skipped. */
 export type Exported = { readonly line: string } | { readonly problem: string }
@@ -20,8 +18,8 @@ export type Exported = { readonly line: string } | { readonly problem: string }
 const NO_NODE = -1
 
 /**
- * Exports offsets from `from` up to but excluding `to`. Skips aborted transactions, as a consumer
- * does.
+ * Exports offsets from `from` up to but excluding `to`. Of transactions it takes only the
+ * committed ones.
  */
 export function* exportPartitionDir(
   path: string,
@@ -34,9 +32,17 @@ export function* exportPartitionDir(
   const segments = readdirSync(path)
     .filter((name) => name.endsWith('.log') && fileKind(name) === 'segment')
     .sort()
-  const filter = new AbortedFilter(abortedIn(path))
-  for (const name of segments) {
-    const file = join(path, name)
+    .map((name) => join(path, name))
+  const skipped = new Set<number>()
+  for (const { producerId, offsets, isAborted } of uncommittedIn(segments)) {
+    for (const offset of offsets) skipped.add(offset)
+    const [first = to] = offsets
+    if (isAborted || first >= to) continue
+    yield {
+      problem: `the transaction of producer ${producerId} from offset ${first} on has no end in ${path}, so it may not have been committed`,
+    }
+  }
+  for (const file of segments) {
     yield* withFile(file, function* (segment) {
       const batches = readBatches(segment)
       let step = batches.next()
@@ -46,7 +52,7 @@ export function* exportPartitionDir(
           yield { problem: `${file}: the batch at byte ${position} is damaged: ${problem.message}` }
           continue
         }
-        if (!filter.passes(bytes, header)) continue
+        if (isControl(header) || skipped.has(header.baseOffset)) continue
         const timestampType = isLogAppendTime(header) ? 'logappend' : 'create'
         const { leaderEpoch } = header
         const source = { topic, partition, leaderEpoch, timestampType, nodeId: NO_NODE } as const
@@ -68,15 +74,4 @@ export function* exportPartitionDir(
       }
     })
   }
-}
-
-function abortedIn(path: string): AbortedTransaction[] {
-  const indexes = readdirSync(path).filter((name) => name.endsWith('.txnindex'))
-  const entries = indexes.flatMap((name) => [...dumpTxnIndex(join(path, name))])
-  return entries
-    .filter(({ kind }) => kind === 'aborted')
-    .map((entry) => ({
-      producerId: Number(entry['producerId']),
-      firstOffset: Number(entry['firstOffset']),
-    }))
 }

@@ -1,5 +1,4 @@
 export { AbortedFilter } from './aborted-filter.ts'
-export type { AbortedTransaction } from './aborted-filter.ts'
 export { followingNewTopics, planPartitions } from './consume-plan.ts'
 export { withTopicIds } from './deleted-topics.ts'
 export { FetchLoop } from './fetch-loop.ts'
