@@ -457,14 +457,18 @@ describe('several topics', () => {
     await expect(scene.state('a')).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' })
   })
 
-  scenario('of a queue warn of a state that is later than their jobs', 1, async (scene) => {
-    await scene.archive(old('q', 'B'), old('q.delayed', 'C'), old('dlq.q', 'D'))
-    await scene.restoreAll(['q', 'q.delayed'], { dryRun: true })
-    expect(scene.warnings.join()).not.toContain('q.queue-state')
-    await createTopic(scene.client, { name: 'q.queue-state' })
-    await scene.sleep(100)
-    await scene.restoreAll(['q', 'q.delayed'], { dryRun: true })
-    expect(scene.warnings.join()).toContain('q.queue-state')
+  scenario('of a queue come back only together, or under another name', 1, async (scene) => {
+    const parts = ['q', 'q.delayed', 'q.queue-state', 'q.queue-state.meta']
+    await scene.archive(...[...parts, 'dlq.q'].map((name, i) => old(name, 'BCDEF'.charAt(i))))
+    for (const topic of parts) {
+      await expect(scene.restoreAll([topic])).rejects.toMatchObject({
+        code: 'PART_OF_QUEUE',
+        message: expect.stringContaining('--queue q'),
+      })
+      await expect(scene.state(topic)).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION')
+    }
+    await scene.restoreAll(['q'], { as: 'copy' })
+    await scene.restoreAll(['dlq.q'])
   })
 })
 

@@ -3,6 +3,7 @@ import type { OwnerName } from '../../client/admin/index.ts'
 
 export type TopicRestoreErrorCode =
   | 'INTERNAL_TOPIC'
+  | 'PART_OF_QUEUE'
   | 'NOT_IN_BACKUP'
   | 'TOPIC_EXISTS'
   | 'GROUP_IN_USE'

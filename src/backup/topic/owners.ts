@@ -1,6 +1,6 @@
 /** Checks that a whole log or queue can come back. */
 import type { ArchiveReader, Point } from '../../archive/index.ts'
-import { isoTime } from '../../base/index.ts'
+import { isoTime, queueOfTopic, queueTopicsByRole } from '../../base/index.ts'
 import { findGroup, ownerOfTopic, possibleTopicsOf } from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -24,6 +24,23 @@ export function topicsOfOwner(owner: OwnerName, point?: Point): string[] {
   return parts
     .filter((it) => !it.isOptional || isInPoint(it.topic) || (hasState && state.includes(it)))
     .map(({ topic }) => topic)
+}
+
+/**
+ * Refuses a topic that fits only the other parts of its queue. Beside a later shared state, the jobs
+ * would be dropped as duplicates; without one, cancelled and finished jobs would run.
+ *
+ * @param queues those that come back whole
+ */
+export function checkNoPartOfQueue(point: Point, topic: string, queues: readonly string[]): void {
+  const isInPoint = (name: string): boolean => topicIdIn(point, name) !== null
+  const queue =
+    queueOfTopic(topic, isInPoint) ?? queueOfTopic(topic.replace(/\.meta$/, ''), isInPoint)
+  if (queue === null || queues.includes(queue)) return
+  const { jobs, delayed, state, 'state-meta': meta } = queueTopicsByRole(queue)
+  if (![jobs, delayed, state, meta].includes(topic)) return
+  const why = `it is a part of job queue '${queue}', which would lose or repeat jobs if its parts were from different times. Restore them all with --queue ${queue}, or get a copy of the records with --as NEW_NAME`
+  throw new TopicRestoreError('PART_OF_QUEUE', topic, why)
 }
 
 /** Refuses while a part of the owner exists, because that would not fit the restored ones. */

@@ -33,10 +33,9 @@ import { readCommitting, readOffsets, readShares } from './coordinator-state.ts'
 import { copyTopic } from './copy.ts'
 import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
-import { checkOwnerIsGone, topicsOfOwner } from './owners.ts'
+import { checkNoPartOfQueue, checkOwnerIsGone, topicsOfOwner } from './owners.ts'
 import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
-import { laterStateWarnings } from './queue-state.ts'
 import { namedReadersIn, planShareGroups } from './readers.ts'
 import { withRestoreRetries } from './retries.ts'
 import { checkShareGroupRights, restorePlaces, restoreShareGroup } from './share-group.ts'
@@ -190,6 +189,7 @@ async function readSource(client: ClusterClient, reader: ArchiveReader, options:
   const { topic, as: name } = options
   const earlier = await describeTarget(client, name)
   const point = withStandIns(await findPoint(client, reader, options, earlier))
+  if (name === topic) checkNoPartOfQueue(point, topic, options.queues)
   const metadata = await reader.readFile(point, METADATA_FILE)
   if (metadata === null) {
     throw new TopicRestoreError('NOT_IN_BACKUP', topic, `point ${point.id} has no metadata`)
@@ -241,7 +241,6 @@ async function fill(
     ...warningsOf(client, plan, target, options),
     ...damageWarnings(damage, () => isCompacted),
     ...lostPlaces,
-    ...(name === topic ? await laterStateWarnings(client, point, topic) : []),
   ]
   for (const warning of warnings) options.onWarning(warning)
   if (dryRun) return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks }
