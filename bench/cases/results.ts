@@ -1,4 +1,4 @@
-/** What it costs to copy or check a small result, and to restart a reader with results. */
+/** What it costs to copy a small result, and to restart a reader with results. */
 import { openStateMachine } from '../../src/embedded/index.ts'
 import { temporaryFolder } from '../../test/harness/processes.ts'
 import { median } from '../lib/figures.ts'
@@ -21,7 +21,6 @@ function open(
 ) {
   return openStateMachine(path, {
     initial: () => ({ cents: Array.from({ length: CALLERS }, () => 1e9) }),
-    // The result never changes, because the check would end with its warning.
     apply(state, { id, cents }: { id: number; cents: number }) {
       const left = (state.cents[id] = (state.cents[id] ?? 0) - cents)
       return { isPaid: true, isRepeat: false, account: { id, cents: left, currency: 'EUR' } }
@@ -38,10 +37,10 @@ export async function resultsCase(table: Table, { rounds }: BenchOptions): Promi
   )
   const run = (machine: Machine) => commitRate(machine, COMMITS_PER_RUN)
   await inTurns(machines, 2, run)
-  const [plain = [], checked = [], copied = []] = (
+  const [plain = [], byDefault = [], copied = []] = (
     await inTurns(machines, rounds * RUNS_PER_ROUND, run)
   ).values()
-  for (const [way, rates] of Object.entries({ checked, copied })) {
+  for (const [way, rates] of Object.entries({ 'by default': byDefault, copied })) {
     table.row({
       case: `results ${way}`,
       'commits/s': median(rates).toFixed(0),

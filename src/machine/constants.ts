@@ -19,8 +19,8 @@ const SEARCHES_MAX = 200
 /** What the objects with the same keys and booleans have had so far. */
 interface Shape {
   objectCount: number
-  /** By the index of the key. */
-  readonly values: Array<Set<unknown>>
+  /** For each key in their order, its first few values. */
+  readonly values: unknown[][]
 }
 
 export class Constants {
@@ -49,32 +49,43 @@ export class Constants {
 
   /** Remembers an object and its children. True if one of them is unlike the earlier ones. */
   #note(object: object): boolean {
-    if (!isPlain(object) || this.known.has(object)) return false
+    if (!isPlain(object) || this.known.has(object) || --this.#valuesLeft < 0) return false
+    if (Array.isArray(object)) {
+      if ((this.#valuesLeft -= object.length) < 0) return false
+      const shape = this.#shapeOf(-1 - object.length)
+      let isNew = shape.objectCount++ < FEW
+      for (let index = 0; index < object.length; index++)
+        isNew = this.#noteValue(shape, index, object[index]) || isNew
+      return isNew
+    }
+    // This runs for each commit, and `for...in` reads fields the fastest.
     const fields = object as Record<string, unknown>
-    const keys = keysOf(object, this.#valuesLeft)
-    if ((this.#valuesLeft -= keys.length + 1) < 0) return false
-    let hash = Array.isArray(object) ? 1 : 0
-    for (const key of keys) {
-      const value = fields[key]
-      const flag = typeof value === 'boolean' ? Number(value) : 2
-      hash = (hash * 31 + (key.length << 12) + (key.charCodeAt(0) << 2) + flag) & 0xffffff
+    let hash = 0
+    for (const key in fields) {
+      if (--this.#valuesLeft < 0) return false
+      const flag = fields[key] === true ? 1 : fields[key] === false ? 2 : 0
+      hash = (Math.imul(hash, 31) + (key.length << 12) + (key.charCodeAt(0) << 2) + flag) & 0xffffff
     }
-    let shape = this.#shapes.get(hash)
-    if (shape === undefined) this.#shapes.set(hash, (shape = { objectCount: 0, values: [] }))
+    const shape = this.#shapeOf(hash)
     let isNew = shape.objectCount++ < FEW
-    for (let index = 0; index < keys.length; index++) {
-      const value = fields[keys[index] as string]
-      const seen = (shape.values[index] ??= new Set())
-      if (isObject(value)) isNew = this.#note(value) || isNew
-      else if (seen.size < FEW && seen.size < seen.add(value).size) isNew = true
-    }
+    let index = 0
+    for (const key in fields) isNew = this.#noteValue(shape, index++, fields[key]) || isNew
     return isNew
   }
-}
 
-/** It does not list the keys of an array with more than `max` items. */
-function keysOf(object: object, max: number): string[] {
-  return Array.isArray(object) && object.length > max ? [] : Object.keys(object)
+  #noteValue({ values }: Shape, index: number, value: unknown): boolean {
+    const seen = (values[index] ??= [])
+    if (isObject(value)) return this.#note(value)
+    if (seen.length === FEW || seen.includes(value)) return false
+    seen.push(value)
+    return true
+  }
+
+  #shapeOf(hash: number): Shape {
+    let shape = this.#shapes.get(hash)
+    if (shape === undefined) this.#shapes.set(hash, (shape = { objectCount: 0, values: [] }))
+    return shape
+  }
 }
 
 /** The first plain objects and arrays of a result, the outer ones first. */

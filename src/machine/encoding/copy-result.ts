@@ -64,8 +64,9 @@ function isImmutable(value: unknown, depthLeft = FROZEN_DEPTH_MAX): boolean {
 
 /** True for an array, and for an object of no class. */
 export function isPlain(value: object): boolean {
+  if (value.constructor === Object || Array.isArray(value)) return true
   const prototype = Reflect.getPrototypeOf(value)
-  return prototype === null || isRootPrototype(prototype) || Array.isArray(value)
+  return prototype === null || isRootPrototype(prototype)
 }
 
 /** Returns the value itself if it is no plain data, or a constant. */
