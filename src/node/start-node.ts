@@ -41,7 +41,7 @@ import { withLevels } from './config/log-levels.ts'
 import { httpAddress, readNodeConfig, serverSettings } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import { withProvidedValues } from './config/provided.ts'
-import { refuseNewNode } from './config/refusals.ts'
+import { refuseNestedDirs } from './config/nested-dirs.ts'
 import { ConfigError, RefusedByPeers } from './config/config-error.ts'
 import type { PropertySource } from './config/server-properties.ts'
 import { TopicPolicies } from './config/topic-policies.ts'
@@ -84,7 +84,7 @@ export async function startNode(
   const io: Io = { ...logging, network: loggingTlsFailures(logging) }
   const startedMs = io.clock.monotonicMs()
   const config = readNodeConfig(withProvidedValues(sources, io))
-  refuseNewNode(io, config)
+  refuseNestedDirs(io.disk, config)
   for (const warning of [...config.warnings, ...listenerKeyWarnings(config)]) {
     io.telemetry.log('warn', 'config.ignored', warning)
   }

@@ -68,7 +68,7 @@ describe('one environment for the node and for applications', () => {
 })
 
 describe('the configuration of a broker with ZooKeeper', { tags: 'ci' }, () => {
-  test('is refused before anything is written, but not to a node that has data', async () => {
+  test('is refused before anything is written, and to a node that has data', async () => {
     const node = await newNode()
     const old = { ...node, 'zookeeper.connect': 'zoo-1:2181' }
     const refused = await start(old)
@@ -76,7 +76,7 @@ describe('the configuration of a broker with ZooKeeper', { tags: 'ci' }, () => {
     expect(refused).toMatchObject({ isReady: false, told: [why] })
     expect(existsSync(node['log.dirs'])).toBe(false)
     expect(await start(node)).toMatchObject({ isReady: true, told: [] })
-    expect(await start(old)).toMatchObject({ isReady: true, told: [why] })
+    expect(await start(old)).toMatchObject({ isReady: false, told: [why] })
   })
 })
 

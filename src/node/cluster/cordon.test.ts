@@ -111,7 +111,7 @@ test('a cordon in the file is overridden at run time', async () => {
   expect(await dirsOf(node)).toEqual(['/a 0 cordoned', '/b 0 cordoned'])
 })
 
-test('a path that is no log dir is refused, but keeps no node with data from starting', async () => {
+test('a path that is no log dir is refused, but a stored one keeps no node from starting', async () => {
   const node = standalone(TWO_DIRS)
   await expect(node.start({ [KEY]: '/c' })).rejects.toThrow(`Cannot set ${KEY}: found '/c'`)
   node.kill()
@@ -120,7 +120,7 @@ test('a path that is no log dir is refused, but keeps no node with data from sta
     await expect(set(node, value)).rejects.toThrow(/wanted \* alone, .* \/a, \/b \(INVALID_REQUEST/)
   }
   await node.stop()
-  await node.start({ 'log.dirs': '/a,/b,/c', [KEY]: '/d' })
+  await node.start({ 'log.dirs': '/a,/b,/c' })
   await set(node, '/b,/c')
   await node.stop()
 

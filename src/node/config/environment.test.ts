@@ -112,7 +112,7 @@ describe("variables of bitnami's image", () => {
     ])
     // That image's 1 would leave a cluster with one copy of its offsets.
     expect(settings.isSet('offsets.topic.replication.factor')).toBe(false)
-    expect([told.warnings, told.refusals]).toEqual([[], []])
+    expect(told.warnings).toEqual([])
   })
 
   test('name protocols with an underscore', () => {
@@ -169,8 +169,7 @@ describe("variables of bitnami's image", () => {
     ['ALLOW_PLAINTEXT_LISTENER', { ALLOW_PLAINTEXT_LISTENER: 'no' }],
     ['KAFKA_NODE_ID_COMMAND', { KAFKA_NODE_ID_COMMAND: 'hostname | cut -d- -f2' }],
   ])('that ask for what is not served are refused: %s', (name, environment) => {
-    const { refusals } = start({ ...BITNAMI, ...environment })
-    expect(refusals).toEqual([expect.stringContaining(`(${name})`)])
+    expect(() => start({ ...BITNAMI, ...environment })).toThrow(`(${name})`)
   })
 
   test('give each SASL listener the users of its role', () => {
@@ -203,7 +202,7 @@ describe("variables of bitnami's image", () => {
       'PLAIN',
     ])
     expect(Object.fromEntries(config.scramPasswords)).toEqual({ alice: 'a', bob: 'b' })
-    expect([config.warnings, config.refusals]).toEqual([[], []])
+    expect(config.warnings).toEqual([])
   })
 
   test('say that users protect nothing without a SASL listener', () => {

@@ -58,8 +58,6 @@ export interface NodeConfig {
   readonly controllerEndpoints: readonly VoterEndpoint[]
   /** For the log, one line each. */
   readonly warnings: readonly string[]
-  /** Why a node without data must not start, one line each. */
-  readonly refusals: readonly string[]
 }
 
 const CLUSTER_KEYS = [
@@ -94,9 +92,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   )
   const properties = new Map([...users.defaults, ...given])
   const { settings, errors, refusals, warnings } = checkBrokerConfigs(properties, variables)
-  if (errors.length > 0) {
-    throw new ConfigError(errors.map(({ message }) => message).join('\n'))
-  }
+  refuse([...errors, ...refusals].map(({ message }) => message))
   const roles = settings.get('process.roles') ?? ['broker', 'controller']
   const [isBroker, isController] = [roles.includes('broker'), roles.includes('controller')]
   const { plan } = planListeners(settings)
@@ -106,6 +102,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   httpAddress(settings)
   httpAddress(settings, 'schema.registry.listener')
   const { logDirs, metadataLogDir } = directoriesOf(settings)
+  refuse([...checkDrives(settings), ...(isBroker ? checkCordon(settings, logDirs) : [])])
   const nodeId = settings.get('node.id') ?? settings.get('broker.id')
   const staticVoters = settings.get('controller.quorum.voters').map((text) => readVoter(text, plan))
   const bootstrapServers = settings.get('controller.quorum.bootstrap.servers').map(readServer)
@@ -140,13 +137,11 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
       ...derived.warnings,
       ...warnings.map(({ message }) => message),
     ],
-    refusals: [
-      ...refusals.map(({ message }) => message),
-      ...checkDrives(settings),
-      ...(isBroker ? checkCordon(settings, logDirs) : []),
-      ...(isBroker ? checkNesting(logDirs, metadataLogDir) : []),
-    ],
   }
+}
+
+function refuse(reasons: readonly string[]): void {
+  if (reasons.length > 0) throw new ConfigError(reasons.join('\n'))
 }
 
 /** True when the properties say nothing of roles and voters. */
@@ -183,19 +178,6 @@ function checkDrives(settings: BrokerSettings): string[] {
 function checkCordon(settings: BrokerSettings, logDirs: readonly string[]): string[] {
   const problem = cordonProblem(settings, logDirs)
   return problem === null ? [] : [`Cannot set cordoned.log.dirs: ${problem}`]
-}
-
-/**
- * Refuses nested log dirs. A broker of Apache Kafka does not start if a log dir has a folder that is
- * not a partition, so nesting would prevent a switch back to it. Its controllers do not look there.
- */
-function checkNesting(logDirs: readonly string[], metadataLogDir: string): string[] {
-  return [...new Set([...logDirs, metadataLogDir])].flatMap((dir) => {
-    const outer = logDirs.find((other) => liesIn(dir, other))
-    if (outer === undefined) return []
-    const key = logDirs.includes(dir) ? 'log.dirs' : 'metadata.log.dir'
-    return `Cannot set ${key}: found ${dir}, which lies in the log directory ${outer}, wanted a directory beside it`
-  })
 }
 
 export function liesIn(inner: string, outer: string): boolean {

@@ -37,7 +37,7 @@ test.each([
   'num.partitions=3 sasl.jaas.config=M required user_a="canary";',
   'num.partitions=-----BEGIN PRIVATE KEY-----canary',
 ])('%j', (file) => {
-  const told = messagesOf(file) || readNodeConfig([fromFile(file)]).refusals.join()
+  const told = messagesOf(file)
   expect(told).not.toBe('')
   expect(told).not.toMatch(/canary|ry\/can/)
 })

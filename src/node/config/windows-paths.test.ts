@@ -2,25 +2,28 @@
 import { syncBuiltinESMExports } from 'node:module'
 import path, { win32 } from 'node:path'
 import { expect, test } from 'vitest'
+import { refuseNestedDirs } from './nested-dirs.ts'
 import { readNodeConfig } from './node-config.ts'
 import type { NodeConfig } from './node-config.ts'
 import { fromCommandLine, fromFile } from './server-properties.ts'
 import type { PropertySource } from './server-properties.ts'
 
 /** Test files share their modules, so `node:path` is changed for this one call only. */
-function readOnWindows(source: PropertySource): NodeConfig {
+function onWindows<T>(work: () => T): T {
   const own = { ...path }
   const resolve = (...paths: string[]): string => win32.resolve('C:\\work', ...paths)
   Object.assign(path, win32, { resolve, posix: own })
   syncBuiltinESMExports()
   try {
-    return readNodeConfig([source])
+    return work()
   } finally {
     Object.assign(path, own)
     syncBuiltinESMExports()
   }
 }
 
+const readOnWindows = (source: PropertySource): NodeConfig =>
+  onWindows(() => readNodeConfig([source]))
 const read = (...settings: string[]): NodeConfig => readOnWindows(fromCommandLine(settings))
 
 test.each([
@@ -31,22 +34,23 @@ test.each([
   ['D:\\kafka\\data\\', 'D:\\kafka\\data'],
   ['//server/share/data', '\\\\server\\share\\data'],
 ])('log.dirs=%s is %s', (given, dir) => {
-  expect(read(`log.dirs=${given}`)).toMatchObject({ logDirs: [dir], refusals: [] })
+  expect(read(`log.dirs=${given}`)).toMatchObject({ logDirs: [dir] })
 })
 
 test.each(['C:\\data\\meta', 'c:/DATA/meta'])('%s lies in C:\\data', (inner) => {
-  expect(read('log.dirs=C:\\data', `metadata.log.dir=${inner}`).refusals).toEqual([
-    expect.stringContaining('lies in the log directory C:\\data'),
-  ])
+  const config = read('log.dirs=C:\\data', `metadata.log.dir=${inner}`)
+  expect(() => onWindows(() => refuseNestedDirs({ exists: () => false }, config))).toThrow(
+    'lies in the log directory C:\\data',
+  )
 })
 
 test.each(['log.dirs', 'log.dir', 'metadata.log.dir'])(
-  'a new node refuses a %s whose backslashes the properties file has taken for escapes',
+  'a node refuses a %s whose backslashes the properties file has taken for escapes',
   (key) => {
-    const refusals = (value: string) => readOnWindows(fromFile(`${key}=${value}`)).refusals
-    expect(refusals('C:\\kafka\\logs')).toEqual([
-      expect.stringMatching(`^Cannot set ${key}: found "C:kafkalogs".*C:/`),
-    ])
-    expect(refusals('C:\\\\kafka\\\\logs')).toEqual([])
+    const readFile = (value: string) => () => readOnWindows(fromFile(`${key}=${value}`))
+    expect(readFile('C:\\kafka\\logs')).toThrow(
+      new RegExp(`^Cannot set ${key}: found "C:kafkalogs".*C:/`),
+    )
+    expect(readFile('C:\\\\kafka\\\\logs')).not.toThrow()
   },
 )

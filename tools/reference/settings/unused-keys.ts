@@ -52,7 +52,7 @@ export function refusedKeys(): string {
     codes(entries.map(([key]) => key)),
     asText(reason),
   ])
-  return `A new node [does not start](../operations/configuration.md#keys-that-are-refused) if one of these has a value. Those that name no class come from variables of Bitnami's image, such as \`ALLOW_PLAINTEXT_LISTENER=no\`.
+  return `A node [does not start](../operations/configuration.md#keys-that-are-refused) if one of these has a value. Those that name no class come from variables of Bitnami's image, such as \`ALLOW_PLAINTEXT_LISTENER=no\`.
 
 ${table(['key', 'why'], rows)}
 
@@ -61,7 +61,7 @@ Others are refused only in some cases:
 | key | when |
 |---|---|
 | \`zookeeper.connect\` | without \`process.roles\`: see [From ZooKeeper](../operations/configuration.md#from-zookeeper) |
-| \`log.dirs\`, \`metadata.log.dir\` | on a broker, if one directory lies inside a directory of \`log.dirs\`. Apache Kafka takes every folder there for a partition, and would not start on these directories again |
+| \`log.dirs\`, \`metadata.log.dir\` | on a new broker, if one directory lies inside a directory of \`log.dirs\`. Apache Kafka takes every folder there for a partition, and would not start on these directories again |
 | \`ssl.engine.factory.class\`, \`security.providers\` | with TLS, if they name a Java class other than the default |
 | any key | if its value has a placeholder that its [provider](#providers-of-values) cannot fill in |`
 }

@@ -69,12 +69,12 @@ describe('checkBrokerConfigs', () => {
   })
 
   it('warns of an unknown key, with the key that was meant, and without its value', () => {
-    const { warnings } = checkBrokerConfigs(map({ 'ssl.key.pasword': 'hunter2', foo: 'bar' }))
+    const { warnings } = checkBrokerConfigs(map({ 'num.partition': 'hunter2', foo: 'bar' }))
     expect(warnings).toEqual([
       {
-        key: 'ssl.key.pasword',
+        key: 'num.partition',
         value: null,
-        message: 'Ignoring ssl.key.pasword: no such key, did you mean ssl.key.password?',
+        message: 'Ignoring num.partition: no such key, did you mean num.partitions?',
       },
       { key: 'foo', value: null, message: 'Ignoring foo: no such key' },
     ])
@@ -176,7 +176,7 @@ describe('checkDynamicBrokerConfigs', () => {
   }
 
   it('accepts unknown keys, as Apache Kafka does', () => {
-    expect(messages({ 'log.retention.msec': '5' }, 'default')).toEqual([])
+    expect(messages({ 'log.roll.msec': '5' }, 'default')).toEqual([])
   })
 
   it('accepts dynamic keys in the scope where they can be set', () => {
@@ -237,14 +237,8 @@ it.each([
   'share.coordinator.state.topic.min.isr',
   'errors.deadletterqueue.auto.create.topics.enable',
   'group.consumer.min.assignment.interval.ms',
-])('only warns of an invalid %s, which earlier versions ignored', (key) => {
-  expect(errors({ [key]: '' })).toEqual([])
-  expect(warnings({ [key]: '' })).toEqual([expect.stringContaining(key)])
-})
-
-it('uses the default in place of such a value', () => {
-  const { settings } = checkBrokerConfigs(map({ 'group.share.delivery.count.limit': '20' }))
-  expect(settings.get('group.share.delivery.count.limit')).toBe(5)
+])('refuses an invalid %s', (key) => {
+  expect(errors({ [key]: '' })).toEqual([expect.stringContaining(key)])
 })
 
 it('names the assignors that it cannot load, and starts', () => {

@@ -12,7 +12,8 @@ import { isSensitive } from '../definition.ts'
 import type { ConfigDefinition } from '../definition.ts'
 import { foreignKey } from './foreign-keys.ts'
 import { planListeners } from '../listeners.ts'
-import { checkOtherKeys, mistypedDurabilityKey, nameVariables, NO_VARIABLES } from './other-keys.ts'
+import { checkOtherKeys, nameVariables, NO_VARIABLES } from './other-keys.ts'
+import { slipOf } from './slips.ts'
 import { parseConfig } from '../value.ts'
 import type { ConfigProblem } from '../value.ts'
 import type { Variables } from './other-keys.ts'
@@ -23,22 +24,11 @@ export interface CheckedBrokerConfigs {
   readonly settings: BrokerSettings
   /** The node must not start with any of them. */
   readonly errors: readonly ConfigProblem[]
-  /** These stop a new node. A node with data only warns, because earlier versions accepted them. */
+  /** These stop a node too, but no command that only reads its settings. */
   readonly refusals: readonly ConfigProblem[]
   /** Logged once each; the node still starts. */
   readonly warnings: readonly ConfigProblem[]
 }
-
-/**
- * Earlier versions ignored these keys, so an invalid value is only a warning here. A SASL listener
- * that reads such a value refuses it; groups use the default.
- */
-const ONCE_IGNORED = [
-  /sasl\.oauthbearer\./,
-  /^listener\.name\.[^.]+\.[^.]+\.connections\.max\.reauth/,
-  /^(group\.share|share|errors\.deadletterqueue)\./,
-  /^group\.consumer\.(min\.|max\.)?assignment\./,
-]
 
 /**
  * Checks a node's static configuration: single values, their relations, and unknown keys.
@@ -54,8 +44,7 @@ export function checkBrokerConfigs(
   for (const [key, text] of properties) {
     const definition = definitionOf(key)
     const parsed = definition === undefined ? null : parseConfig(key, definition, text)
-    const problems = ONCE_IGNORED.some((keys) => keys.test(key)) ? warnings : errors
-    if (parsed?.ok === false) problems.push(parsed.problem)
+    if (parsed?.ok === false) errors.push(parsed.problem)
   }
   const settings = new BrokerSettings(properties)
   if (errors.length === 0) {
@@ -91,8 +80,8 @@ function definitionOf(key: string): ConfigDefinition | undefined {
 }
 
 /**
- * Checks new dynamic values. Unknown keys are accepted, as in Apache Kafka, unless they look like a
- * mistyped durability key.
+ * Checks new dynamic values. Unknown keys are accepted, as in Apache Kafka, unless they are
+ * slips (`slips.ts`).
  *
  * @param scope `broker`: for one broker; `default`: for all brokers
  */
@@ -116,8 +105,8 @@ export function checkDynamicBrokerConfigs(
 
 function refuseUnknown(key: string): string | null {
   const foreign = foreignKey(key)
-  if (foreign !== undefined) return foreign.treatment === 'refuse' ? foreign.reason : null
-  const meant = mistypedDurabilityKey(key)
+  if (foreign?.treatment === 'refuse') return foreign.reason
+  const meant = slipOf(key)?.meant
   return meant === undefined ? null : `no such broker configuration, did you mean ${meant}?`
 }
 

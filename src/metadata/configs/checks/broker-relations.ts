@@ -125,7 +125,7 @@ export function warnOfHindered(settings: BrokerSettings): ConfigProblem[] {
   return message === null ? [] : [{ key: [...reasons.keys()].join(), value: null, message }]
 }
 
-/** Only a warning, because earlier versions started with any value. */
+/** Only a warning, because the other assignors work, and a consumer that asks for this one is told. */
 export function warnOfAssignors(settings: BrokerSettings): ConfigProblem[] {
   const key = 'group.consumer.assignors'
   const unknown = settings.get(key).filter((entry) => consumerAssignorOf(entry) === undefined)

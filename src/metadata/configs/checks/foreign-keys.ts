@@ -1,7 +1,7 @@
 /**
  * Keys that real configurations contain and Highwater does not have, and what a node does about
  * each. Keys that are neither here nor Highwater's are ignored, as in Apache Kafka, unless they
- * look like a mistyped durability key (`other-keys.ts`).
+ * are slips (`slips.ts`).
  */
 export type ForeignKey =
   /** The feature does not exist here, or was removed from Apache Kafka. */

@@ -194,3 +194,59 @@ describe('messages about values from the environment', () => {
     ])
   })
 })
+
+describe('slips', () => {
+  const fromEnvironment = (key: string) =>
+    check({ [key]: '1' }, { [key]: `KAFKA_${key.toUpperCase().replaceAll('.', '_')}` })
+
+  it.each([
+    ['log.retention.hour', 'log.retention.hours'],
+    ['log.retension.ms', 'log.retention.ms'],
+    ['log.retnetion.ms', 'log.retention.ms'],
+    ['Log.Retention.Hours', 'log.retention.hours'],
+    ['log.retention.days', 'log.retention.ms'],
+    ['offset.retention.minutes', 'offsets.retention.minutes'],
+    ['log.clean.up.policy', 'log.cleanup.policy'],
+    ['log.cleaner.min.compaction.lag', 'log.cleaner.min.compaction.lag.ms'],
+    ['authorizer.class', 'authorizer.class.name'],
+    ['broker.racks', 'broker.rack'],
+    ['share.coordinator.state.topic.min.irs', 'share.coordinator.state.topic.min.isr'],
+    ['authoriser.class.name', 'authorizer.class.name'],
+    ['allow.everyone.if.no.acls.found', 'allow.everyone.if.no.acl.found'],
+    ['sasl.oauthbearer.expected.audiences', 'sasl.oauthbearer.expected.audience'],
+    ['ssl.client.atuh', 'ssl.client.auth'],
+    ['listener.name.out.ssl.client.aut', 'listener.name.out.ssl.client.auth'],
+    ['listeners.name.out.ssl.client.auth', 'listener.name.out.ssl.client.auth'],
+    ['listener.name.out.plain.sasl.jass.config', 'listener.name.out.plain.sasl.jaas.config'],
+  ])('%s stops a start, wherever it is set, and is no dynamic setting', (key, meant) => {
+    const refusal = [expect.stringContaining(`did you mean ${meant}?`)]
+    expect(check({ [key]: '1' }).errors).toEqual(refusal)
+    expect(fromEnvironment(key).errors).toEqual(refusal)
+    const problems = checkDynamicBrokerConfigs(new Map([[key, '1']]), 'broker')
+    expect(problems.map(({ message }) => message)).toEqual(refusal)
+  })
+
+  it.each([
+    ['retention.ms', 'log.retention.ms'],
+    ['retention.hours', 'log.retention.hours'],
+    ['cleanup.policy', 'log.cleanup.policy'],
+    ['delete.retention.ms', 'log.cleaner.delete.retention.ms'],
+    ['replication.facter', 'replication.factor'],
+  ])("%s stops a start, but in the environment it may be an application's", (key, meant) => {
+    expect(check({ [key]: '1' }).errors).toEqual([expect.stringContaining(`mean ${meant}?`)])
+    expect(fromEnvironment(key).errors).toEqual([])
+  })
+
+  it.each(
+    words(`broker.ip broker.url broker.host broker.port broker.acks brokers log.level log.file
+      log.cleanup.interval.mins security.protocol sasl.mechanism sasl.username sasl.password
+      ssl.enabled ssl.ca.location ssl.key.location ssl.key.passphrase ssl.client.path ssl.client.cert
+      ssl.keystore.pem ssl.keystore.path ssl.keystore.filename ssl.truststore.credentials
+      client.ssl.keystore.location confluent.authorizer.access.rule.providers
+      confluent.tier.local.hotset.ms opa.authorizer.url strimzi.authorization.client.id
+      ldap.java.naming.provider.url cruise.control.metrics.topic.retention.ms
+      listener.name.out.oauthbearer.sasl.login.retry.backoff.ms schema.registry.url`),
+  )('%s is none', (key) => {
+    expect([check({ [key]: '1' }).errors, fromEnvironment(key).errors]).toEqual([[], []])
+  })
+})

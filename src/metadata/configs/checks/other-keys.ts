@@ -1,10 +1,10 @@
 import { closestKey, withoutSecrets } from '../../../base/index.ts'
 import { backupConfigs } from '../broker/backup.ts'
 import { brokerConfig, brokerConfigNames } from '../broker/broker-configs.ts'
-import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import type { ConfigProblem } from '../value.ts'
 import { isWithoutEffect } from '../without-effect.ts'
 import { foreignKey } from './foreign-keys.ts'
+import { slipOf, WRONG_LETTERS_MAX } from './slips.ts'
 
 /** Broker key → the environment variable that its value comes from. */
 export type Variables = ReadonlyMap<string, string>
@@ -27,28 +27,6 @@ export function nameVariables(message: string, variables: Variables): string {
     told = told.replace(word, () => name)
   }
   return told
-}
-
-/** Keys that decide whether acknowledged records survive. A typo in one of them stops the start. */
-const DURABILITY_KEYS: readonly BrokerConfigName[] = [
-  'default.replication.factor',
-  'log.flush.before.ack',
-  'log.flush.interval.messages',
-  'log.flush.interval.ms',
-  'min.insync.replicas',
-  'offsets.topic.replication.factor',
-  'transaction.state.log.min.isr',
-  'transaction.state.log.replication.factor',
-  'unclean.leader.election.enable',
-]
-/** A larger limit would match real keys, such as Connect's `offset.storage.replication.factor`. */
-const WRONG_LETTERS_MAX = 2
-
-/** The durability key that was meant; undefined: the key is no typing mistake of one. */
-export function mistypedDurabilityKey(key: string): string | undefined {
-  // This is a topic key, so the user must mean the broker key.
-  if (key === 'flush.before.ack') return 'log.flush.before.ack'
-  return closestKey(key, DURABILITY_KEYS, WRONG_LETTERS_MAX)
 }
 
 /**
@@ -95,10 +73,14 @@ export function checkOtherKeys(
     if (/^config\.providers(\.|$)/.test(key)) continue
     const name = named(key, variables)
     const reason = isOwn(key) ? refuseProvided(key, text, properties) : refuseForeign(key, text)
+    const slip = isOwn(key) ? undefined : slipOf(key, variables.has(key))
     if (key === 'zookeeper.connect' && isOfZooKeeper(properties)) {
       refusals.push(problem(key, refuseZooKeeper(name, text)))
     } else if (reason !== null) {
       refusals.push(problem(key, `Cannot set ${name}: ${reason}`))
+    } else if (slip !== undefined) {
+      const why = `no such key, and ${slip.stake} may hang on it; did you mean ${slip.meant}?`
+      errors.push(problem(key, `Cannot set ${name}: ${why}`))
     } else if (PRODUCER_KEYS.includes(key)) {
       warnings.push(
         problem(key, `Ignoring ${name}: it belongs to producers, so set it in each of them`),
@@ -107,12 +89,8 @@ export function checkOtherKeys(
       // A template that left a foreign key empty asks for nothing.
       if (isOwn(key) || text.trim() !== '') withoutEffect.push(name)
     } else if (!isOwn(key)) {
-      const meant = mistypedDurabilityKey(key)
-      const near = meant ?? closestKey(key, brokerConfigNames)
-      if (meant !== undefined) {
-        const why = `no such key, and durability may hang on it; did you mean ${meant}?`
-        errors.push(problem(key, `Cannot set ${name}: ${why}`))
-      } else if (isMeantForBackup(key, properties)) {
+      const near = closestKey(key, brokerConfigNames)
+      if (isMeantForBackup(key, properties)) {
         const hint = near === undefined ? '' : `; did you mean ${near}?`
         errors.push(problem(key, `Cannot set ${name}: no such key of the backup${hint}`))
       } else if (near !== undefined) {
