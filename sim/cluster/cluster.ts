@@ -29,6 +29,8 @@ export class ClusterNode {
   readonly id: number
   readonly machine: Machine
   readonly #plan: NodePlan
+  /** What the next start reads. */
+  properties: ReadonlyMap<string, string>
   #process: SimProcess | null = null
   #node: RunningNode | null = null
   starts = 0
@@ -49,6 +51,7 @@ export class ClusterNode {
   constructor(world: World, plan: NodePlan, profile: ClusterPlan) {
     this.id = plan.id
     this.#plan = plan
+    this.properties = plan.properties
     const { disk } = profile
     this.machine = world.machine(plan.host, { driftPpm: plan.driftPpm, disk })
   }
@@ -103,7 +106,7 @@ export class ClusterNode {
     this.beforeStart()
     this.starts += 1
     this.#node = null
-    const source = { origin: 'file' as const, properties: this.#plan.properties }
+    const source = { origin: 'file' as const, properties: this.properties }
     this.#process = this.machine.start('highwater', async (process) => {
       try {
         const io = { ...this.ioOf(process), openJobPool: simJobPools(process) }

@@ -3,6 +3,7 @@ import { cuts } from './cuts/index.ts'
 import { withDiskLosses } from './disks/plan.ts'
 import { describeCluster, drawCluster } from './profile.ts'
 import type { ClusterProfile } from './profile.ts'
+import { withRacks } from './racks.ts'
 import { runCluster } from './run.ts'
 
 /** One to five nodes, and their clients. */
@@ -10,7 +11,7 @@ export const cluster: Simulation<ClusterProfile> = {
   name: 'cluster',
   draw(seed, bounds) {
     if (seed % 5 === 2) return cuts.draw(seed, bounds)
-    const profile = drawCluster(seed, bounds)
+    const profile = withRacks(drawCluster(seed, bounds))
     return seed % 5 === 3 ? withDiskLosses(profile) : profile
   },
   describe: describeCluster,

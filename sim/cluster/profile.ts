@@ -53,6 +53,9 @@ export type FaultKind =
   | (typeof SLOW_FAULT_KINDS)[number]
   | 'rot'
 
+/** `racks.ts` says what each means. */
+export type RackLayout = 'none' | 'some' | 'two' | 'three' | 'own'
+
 export interface NodePlan {
   readonly id: number
   readonly host: string
@@ -91,6 +94,8 @@ export interface ClusterProfile {
   readonly diskLosses?: number
   /** The nodes have default settings, and power cuts aim at operations: see `cuts/run.ts`. */
   readonly aimsCuts?: boolean
+  /** Default: each node has its own. */
+  readonly racks?: RackLayout
 }
 
 export type ClusterPlan = Pick<ClusterProfile, 'nodes' | 'disk'>
@@ -206,7 +211,7 @@ function withRot(kinds: readonly FaultKind[]): FaultKind[] {
 export function describeCluster(profile: ClusterProfile): string {
   const { nodes, flushBeforeAck, replicationFactor, minInsyncReplicas, clients } = profile
   const { operations, faults, faultKinds, faultGapMs, network } = profile
-  return `nodes=${nodes.length} flush.before.ack=${profile.aimsCuts === true ? 'auto' : flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms disk losses=${profile.diskLosses ?? 0} transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
+  return `nodes=${nodes.length} racks=${profile.racks ?? 'own'} flush.before.ack=${profile.aimsCuts === true ? 'auto' : flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms disk losses=${profile.diskLosses ?? 0} transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
 }
 
 interface Size {

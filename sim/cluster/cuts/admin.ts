@@ -100,8 +100,13 @@ export async function deleteRecords(
   expectOneOf('DeleteRecords', errorCode)
 }
 
-export async function setFlush(router: Router, topic: string, value: string): Promise<void> {
-  const configs = [{ name: 'flush.before.ack', configOperation: SET, value }]
+export async function setConfig(
+  router: Router,
+  topic: string,
+  name: string,
+  value: string,
+): Promise<void> {
+  const configs = [{ name, configOperation: SET, value }]
   const resources = [{ resourceType: TOPIC, resourceName: topic, configs }]
   const { errorCode } = await router.send({
     to: null,

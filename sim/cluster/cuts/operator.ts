@@ -3,6 +3,7 @@ import { present } from '../../../src/base/index.ts'
 import type { Prng, TopicPartition, Uuid } from '../../../src/base/index.ts'
 import type { Poller } from '../../poller.ts'
 import { Violation } from '../../violation.ts'
+import { withRack } from '../racks.ts'
 import { groupShard } from '../transactions/router.ts'
 import type { Router } from '../transactions/router.ts'
 import * as admin from './admin.ts'
@@ -54,7 +55,8 @@ export class Operator {
     const prng = this.#prng
     if (!(on instanceof Topic) || prng.chance(0.65)) return this.#move(on)
     if (prng.chance(0.45)) return this.#recreate(on)
-    return prng.chance(0.65) ? this.#trim(on) : this.#changeFlush(on)
+    if (prng.chance(0.5)) return this.#trim(on)
+    return prng.chance(0.5) ? this.#changeFlush(on) : this.#changeMinIsr(on)
   }
 
   /** Stops a replica for so long that the others flush records which it lacks. Then it catches up. */
@@ -69,6 +71,16 @@ export class Operator {
     node.isHeld = false
     await this.#poller.until(`the start of node ${id}`, () => node.isUp)
     return id
+  }
+
+  /** Restarts a node in another rack, or in none, while the others run. */
+  async changeRack(): Promise<void> {
+    const node = this.#prng.pick(this.#scene.cluster.nodes)
+    const rack = this.#prng.pick([null, 'rack1', `rack${node.id}`])
+    this.#note('changed racks', `node ${node.id} to ${rack}`)
+    node.properties = withRack(node.properties, rack)
+    await node.stop()
+    await this.#poller.until(`the start of node ${node.id}`, () => node.isUp)
   }
 
   async leaveOnly(of: TopicPartition, nodeId: number): Promise<void> {
@@ -182,8 +194,14 @@ export class Operator {
   async #changeFlush({ topic }: Topic): Promise<void> {
     const value = this.#prng.pick(['true', 'auto'])
     this.#note('changed flush settings', `${topic} to ${value}`)
-    await admin.setFlush(this.#router, topic, value)
+    await admin.setConfig(this.#router, topic, 'flush.before.ack', value)
     this.#flushSettings.set(topic, value)
+  }
+
+  async #changeMinIsr({ topic }: Topic): Promise<void> {
+    const value = this.#prng.pick(['1', '2'])
+    this.#note('changed min.insync.replicas', `${topic} to ${value}`)
+    await admin.setConfig(this.#router, topic, 'min.insync.replicas', value)
   }
 
   #replicasOf(of: TopicPartition): readonly number[] {

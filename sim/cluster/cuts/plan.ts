@@ -3,21 +3,16 @@ import { World } from '../../index.ts'
 import type { ProfileBounds } from '../../seeds.ts'
 import { drawOfSize, withDefaultTimeouts } from '../profile.ts'
 import type { ClusterProfile, NodePlan } from '../profile.ts'
+import { withRacks } from '../racks.ts'
 
 /** Four or five nodes. Each of its `faults` is a round of operations with a power cut. */
 export function drawCuts(seed: number, bounds: ProfileBounds = {}): ClusterProfile {
   const prng = new World({ seed }).prng('cuts profile')
   const cluster = drawOfSize(seed, prng.pick([4, 4, 5]))
-  // With two racks, a move can change what `flush.before.ack=auto` means.
-  const rackCount = prng.pick([2, 5, 5])
-  const nodes = withDefaultSettings(cluster.nodes).map((node) => ({
-    ...node,
-    properties: new Map(node.properties).set('broker.rack', `rack${node.id % rackCount}`),
-  }))
-  return {
+  return withRacks({
     ...cluster,
     seed,
-    nodes,
+    nodes: withDefaultSettings(cluster.nodes),
     aimsCuts: true,
     flushBeforeAck: false,
     deletesTopics: true,
@@ -26,7 +21,7 @@ export function drawCuts(seed: number, bounds: ProfileBounds = {}): ClusterProfi
     operations: 0,
     faultKinds: ['powerCutAll'],
     faults: Math.min(prng.int(3, 5), bounds.faultsMax ?? Infinity),
-  }
+  })
 }
 
 /** The same nodes, which set no timeout and leave it to each topic whether it flushes. */

@@ -43,6 +43,7 @@ export class CutsScenario extends Scenario<Scene> {
     for (let round = 0; round < this.profile.faults; round++) {
       for (const topic of this.#operator.topics) this.#operator.startClient(topic)
       await this.sleep(round === 0 ? FLUSHED_MS : this.#prng.int(200, 2_000))
+      if (this.#prng.chance(0.3)) await this.#operator.changeRack()
       await this.#cutDuring(await this.#prepareOperation())
       await this.#recoverAndCheck()
     }
@@ -111,6 +112,12 @@ export class CutsScenario extends Scenario<Scene> {
       const state = this.scene.stateOf(partition)
       return state === undefined || state.leader < 0 || state.isr.length < state.replicas.length
     })
-    return apart === undefined ? null : `${apart.topic} is not in sync`
+    if (apart !== undefined) return `${apart.topic} is not in sync`
+    for (const partition of this.#operator.partitions) {
+      const id = this.scene.findWrongFlush(partition)
+      if (id !== undefined)
+        return `node ${id} does not flush ${partition.topic} by the manual's rule`
+    }
+    return null
   }
 }

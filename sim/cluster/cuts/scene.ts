@@ -1,7 +1,8 @@
 /** What all parts of a run with aimed power cuts share, and what they see inside the nodes. */
 import type { TopicPartition } from '../../../src/base/index.ts'
-import type { MetadataImage, PartitionImage } from '../../../src/metadata/index.ts'
+import type { PartitionImage } from '../../../src/metadata/index.ts'
 import type { ClusterProfile } from '../profile.ts'
+import { promisesFlush } from '../racks.ts'
 import { ClusterScene } from '../scene.ts'
 import { Router } from '../transactions/router.ts'
 import { clientOf } from '../workload.ts'
@@ -13,6 +14,7 @@ export class Scene extends ClusterScene<ClusterProfile> {
   readonly nodeIds = this.profile.nodes.map(({ id }) => id)
   /** From a power cut to the end of its checks. Nobody writes then. */
   isCut = false
+  readonly #minIsr = this.profile.nodes[0]?.properties.get('min.insync.replicas')
   readonly #machine = this.world.machine('operators')
 
   router(name: string): Router {
@@ -43,7 +45,15 @@ export class Scene extends ClusterScene<ClusterProfile> {
 
   /** The manual says that the partition flushes before it acknowledges, by the metadata of every node. */
   promisesFlush(of: TopicPartition): boolean {
-    return this.views.every(({ image }) => promisesFlush(image, of))
+    return this.views.every(({ image }) => promisesFlush(image, of, this.#minIsr))
+  }
+
+  /** A replica that flushes although the manual says that it does not, or the other way round. */
+  findWrongFlush(of: TopicPartition): number | undefined {
+    const isPromised = this.promisesFlush(of)
+    return this.stateOf(of)?.replicas.find(
+      (id) => this.#logOn(id, of)?.config.flushBeforeAck === !isPromised,
+    )
   }
 
   #logOn(nodeId: number, { topic, partition }: TopicPartition) {
@@ -51,16 +61,4 @@ export class Scene extends ClusterScene<ClusterProfile> {
     const isCurrent = stored?.topicId === this.views[0]?.image.topics.byName(topic)?.id
     return isCurrent && stored?.openedLog?.isUsable === true ? stored.openedLog : null
   }
-}
-
-/** The table of docs/concepts/durability.md. It shares no code with the nodes' rule. */
-function promisesFlush(image: MetadataImage, { topic, partition }: TopicPartition): boolean {
-  const own = image.configs.ofTopic(topic)
-  if (own.get('flush.before.ack') === 'true' || own.get('flush.messages') === '1') return true
-  const state = image.topics.byName(topic)?.partitions[partition]
-  if (state === undefined) return false
-  return [state.addingReplicas, state.removingReplicas].some((others) => {
-    const replicas = state.replicas.filter((id) => !others.includes(id))
-    return new Set(replicas.map((id) => image.cluster.broker(id)?.rack)).size === 1
-  })
 }

@@ -25,7 +25,7 @@ class Shadow {
   logStart = 0
   /** Acknowledged commits, each with the end of the coordinator's log at that time. */
   commits: { readonly offset: number; readonly logEnd: number }[] = []
-  /** The group's last offset that was on disk, and the last one that was sent. */
+  /** The group's last offset that was on disk or promised to be, and the last one that was sent. */
   committedMin = -1
   committedMax = -1
 }
@@ -162,10 +162,13 @@ export class Topic implements TopicPartition {
     const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: null }]
     const api = [kafka.OffsetCommitRequest, kafka.OffsetCommitResponse] as const
     const request = { groupId: GROUP, memberId: '', topics: [{ name: this.topic, partitions }] }
+    const wasPromised = scene.promisesFlush(groupShard(GROUP))
     const reply = await this.#router.client.send(coordinator, ...api, request, { version: 9 })
     const result = reply.kind === 'answer' && reply.answer.topics[0]?.partitions[0]
     if (!result) return
     if (result.errorCode !== 0) return checkTrouble('OffsetCommit', result.errorCode)
+    if (wasPromised && !scene.isCut && scene.promisesFlush(groupShard(GROUP)))
+      this.shadow.committedMin = offset
     this.shadow.commits.push({ offset, logEnd: scene.logEndOf(groupShard(GROUP)) })
   }
 }

@@ -10,6 +10,7 @@ import type { Trace } from '../../index.ts'
 import type { ProfileBounds, Simulation } from '../../seeds.ts'
 import { describeCluster, drawOfSize } from '../profile.ts'
 import type { ClusterProfile } from '../profile.ts'
+import { withRacks } from '../racks.ts'
 import { Scenario } from '../scenario.ts'
 import { drawTransactions, TOPIC } from '../transactions/plan.ts'
 import { createTopic } from '../transactions/requests.ts'
@@ -35,7 +36,7 @@ function draw(seed: number, bounds: ProfileBounds = {}): ClusterProfile {
   const prng = new World({ seed }).prng('transaction cuts profile')
   const cluster = drawOfSize(seed, prng.pick([3, 3, 3, 4]))
   const plan = present(drawTransactions(seed, 1), 'every seed has transactions')
-  return {
+  return withRacks({
     ...cluster,
     seed,
     nodes: withDefaultSettings(cluster.nodes).map((node) => ({
@@ -49,7 +50,7 @@ function draw(seed: number, bounds: ProfileBounds = {}): ClusterProfile {
     operations: 0,
     faultKinds: ['kill', 'killAll', 'powerCut', 'cleanRestart', 'isolate', 'cutConnections'],
     faults: Math.min(prng.int(2, 4), bounds.faultsMax ?? Infinity),
-  }
+  })
 }
 
 class TransactionCutsScenario extends Scenario<Scene> {

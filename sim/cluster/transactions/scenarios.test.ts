@@ -6,7 +6,7 @@
 import { describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../../src/base/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
-import { setFlush } from '../cuts/admin.ts'
+import { setConfig } from '../cuts/admin.ts'
 import { LOG_DIR } from '../profile.ts'
 import { FIRST, TOPIC } from './plan.ts'
 import {
@@ -332,7 +332,7 @@ describe('administration', () => {
         ['__consumer_offsets', 'false', 1],
         ['__transaction_state', 'auto', 0],
       ] as const) {
-        await setFlush(scene.router, topic, value)
+        await setConfig(scene.router, topic, 'flush.before.ack', value)
         await scene.sleep(1_000)
         expect(await producer.send(FIRST, value)).toBe(0)
         for (const { running } of scene.cluster.nodes) {

@@ -5,6 +5,7 @@ export const transactionFlushedInPart: Exhibit = {
   title: 'The state and the offsets of a transaction are flushed, and its records are not',
   source: 'Highwater 0.5',
   profile: 'transaction-cuts',
+  needs: ({ racks, minInsyncReplicas }) => racks === 'own' && minInsyncReplicas === 2,
   complaint: /^torn transaction:/,
   seeds: 20,
   patches: [
