@@ -58,9 +58,7 @@ export class GroupLoad {
 
   async start(): Promise<void> {
     const admin = this.#client()
-    await admin.createTopic(TOPIC, { partitions: PARTITIONS.length, replicationFactor: 3 })
-    // The coordinators' topics must follow this one.
-    await admin.alterTopic(TOPIC, 'flush.before.ack', 'true')
+    await admin.createTopic(TOPIC, { partitions: PARTITIONS.length })
     const settings = [
       { name: 'share.auto.offset.reset', value: 'earliest' },
       { name: 'share.delivery.count.limit', value: '10' },

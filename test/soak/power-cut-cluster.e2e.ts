@@ -8,20 +8,18 @@ import { powerCutMoves } from './power-cut-moves.ts'
 
 const options = { rounds: byDepth(1, 1, 3), rate: byDepth(500, 500, 1500), seed }
 
-test('rounds of a power cut of three nodes at once, flush mode', ({ annotate }) =>
-  powerCutCluster({ ...options, mode: 'flush' }, annotate))
+test('power cuts of three nodes with default settings lose no record', ({ annotate }) =>
+  powerCutCluster({ ...options, rounds: byDepth(1, 1, 20), mode: 'flush' }, annotate))
 
 test(
-  'rounds of a power cut of three nodes at once, page-cache mode',
+  'power cuts of three nodes in three racks lose no more than was reported as on no disk',
   { tags: 'long' },
   ({ annotate }) => powerCutCluster({ ...options, mode: 'page-cache' }, annotate),
 )
 
-test(
-  'rounds of a power cut of three nodes, under both kinds of group',
-  { tags: 'long' },
-  ({ annotate }) => powerCutGroups({ ...options, rate: 500 }, annotate),
-)
+test('power cuts of three nodes with default settings, and a lost disk, lose no offset', ({
+  annotate,
+}) => powerCutGroups({ ...options, rounds: byDepth(1, 2, 20), rate: 500 }, annotate))
 
 test('ten power cuts of three nodes around reassignments', { tags: 'long' }, ({ annotate }) =>
   powerCutMoves({ rounds: 10, rate: 100, seed }, annotate),

@@ -1,7 +1,7 @@
 /**
  * Power cuts of three nodes at once on real file systems, one for each, under load from librdkafka (idempotent, acks=all, replication factor 3, min.insync.replicas 2).
  *
- * `flush`: with `flush.before.ack` nothing acknowledged is missing, doubled or out of order. `page-cache`: without it a suffix of each partition may be gone, but not more
+ * `flush`: with default settings nothing acknowledged is missing, doubled or out of order. `page-cache`: with three racks a suffix of each partition may be gone, but not more
  * than what was committed and on no disk, as the leader had reported right before the cut (`highwater_exposure_records`). The cluster heals by itself, and then its
  * replicas hold the same bytes.
  *
@@ -91,7 +91,7 @@ class ClusterPowerCuts implements Scene {
   ): Promise<ClusterPowerCuts> {
     const httpPorts = await freePorts(NODE_IDS.length)
     const power = await PoweredCluster.start(random, {
-      settings: { 'log.flush.before.ack': String(mode === 'flush') },
+      hasDefaults: mode === 'flush',
       settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${httpPorts[id - 1]}` }),
     })
     const load = new Load(command, power.cluster.bootstrap, {

@@ -1,7 +1,7 @@
 /**
- * Power cuts of three nodes at once, under a consumer group (KIP-848) and a share group. Only their
- * topic sets `flush.before.ack`, as the manual advises. No acknowledged commit is lost, no accepted
- * record comes again, and none is skipped.
+ * Power cuts of three nodes with default settings, under a consumer group (KIP-848) and a share
+ * group. After one more cut, a node has lost its disk. No acknowledged record or commit is lost, no
+ * accepted record comes again, and none is skipped.
  *
  *     node test/soak/power-cut-groups.ts [--rounds 20] [--seconds-max 600] [--rate 1000] [--seed N]
  */
@@ -14,15 +14,10 @@ import { roundsFlags, roundsOptions } from './flags.ts'
 import { GroupLoad } from './group-load.ts'
 import { summary } from './kill-load.ts'
 import { needPoweredDisks } from './needs.ts'
-import { PoweredCluster } from './powered-cluster.ts'
+import { NODE_IDS, PoweredCluster } from './powered-cluster.ts'
 import type { Note, RoundsOptions } from './rounds.ts'
 
 const CALM_MS_MAX = 700
-const SETTINGS = {
-  'log.flush.before.ack': 'false',
-  'offsets.topic.num.partitions': '3',
-  'share.coordinator.state.topic.num.partitions': '3',
-}
 
 export async function powerCutGroups(
   { rounds, secondsMax = Infinity, rate, seed }: RoundsOptions,
@@ -30,7 +25,7 @@ export async function powerCutGroups(
 ): Promise<void> {
   await needPoweredDisks()
   const random = randomNumbers(seed)
-  const power = await PoweredCluster.start(random, { settings: SETTINGS })
+  const power = await PoweredCluster.start(random, { hasDefaults: true })
   const load = new GroupLoad(power.cluster.bootstrap, rate, random)
   const endMs = performance.now() + secondsMax * 1000
   const recoveriesMs: number[] = []
@@ -47,7 +42,10 @@ export async function powerCutGroups(
       await load.progress()
       recoveriesMs.push(Date.now() - startMs)
     }
-    note(`${rounds} rounds, ${await load.finish()}`)
+    await power.cut()
+    power.launchWithoutDiskOf(1 + Math.floor(random() * NODE_IDS.length))
+    await load.progress()
+    note(`${rounds} rounds and a lost disk, ${await load.finish()}`)
     note(`start to a commit and an acceptance in each partition: ${summary(recoveriesMs)}`)
   } catch (error) {
     const words = `${describeError(error)}\n${power.cluster.lastWords()}`

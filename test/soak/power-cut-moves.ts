@@ -102,7 +102,9 @@ class Load {
   async createTopics(): Promise<void> {
     for (const [topic, replicas] of targetsOf(0)) {
       if (topic === OFFSETS_TOPIC) continue
-      await this.#client.createTopic(topic, { assignments: [replicas] })
+      // Only the moves may make these flush.
+      const configs = topic === SINGLE ? {} : { 'flush.before.ack': 'false' }
+      await this.#client.createTopic(topic, { assignments: [replicas], configs })
     }
   }
 

@@ -1,4 +1,6 @@
 /** Three nodes on real file systems, one for each, which all lose their power at once. */
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { HighwaterCluster } from '../harness/cluster.ts'
@@ -24,7 +26,10 @@ export class PoweredCluster {
 
   static async start(
     random: () => number,
-    options: Pick<ClusterOptions, 'settings' | 'settingsOf' | 'placeOf' | 'program'>,
+    options: Pick<
+      ClusterOptions,
+      'hasDefaults' | 'settings' | 'settingsOf' | 'placeOf' | 'program'
+    >,
   ): Promise<PoweredCluster> {
     const names = NODE_IDS.map((id) => `node-${id}`)
     const disks = await PoweredDisks.create(names, { sizeMib: DISK_MIB, random })
@@ -53,6 +58,13 @@ export class PoweredCluster {
 
   launch(): void {
     for (const node of this.cluster.nodes) node.launch()
+  }
+
+  /** After a {@link cut}: one node's disk is gone, and only the others start. */
+  launchWithoutDiskOf(id: number): void {
+    const { logDir } = this.cluster.node(id)
+    for (const name of readdirSync(logDir)) rmSync(join(logDir, name), { recursive: true })
+    for (const node of this.cluster.nodes) if (node.id !== id) node.launch()
   }
 
   async close(): Promise<void> {
