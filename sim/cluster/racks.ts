@@ -41,7 +41,7 @@ export function withRacks(profile: ClusterProfile): ClusterProfile {
   const isAuto = profile.flushBeforeAck !== areEnough(names)
   // Without a setting, three replicas need two in sync, and fewer need one.
   const isUsualMinIsr = profile.minInsyncReplicas === (profile.replicationFactor >= 3 ? 2 : 1)
-  const setsMinIsr = !isUsualMinIsr || prng.chance(0.5)
+  const setsMinIsr = !isUsualMinIsr || prng.chance(0.7)
   const nodes = profile.nodes.map((node) => {
     const properties = withRack(node.properties, LAYOUTS[racks](node.id))
     if (isAuto) properties.delete('log.flush.before.ack')

@@ -63,7 +63,7 @@ export class DiskLosses {
   async run(difference: () => string | null): Promise<void> {
     const kinds: LossKind[] = ['rollback', 'rollback', 'dropped flushes', 'older folder']
     // Otherwise the lost folder may have the only copy of a record, and an operator has to decide.
-    if (this.#profile.minInsyncReplicas > 1) kinds.push('lost folder')
+    if (this.#isSecondCopyAssured) kinds.push('lost folder')
     for (let i = 0; i < (this.#profile.diskLosses ?? 0); i++) {
       await this.#someTime()
       await this.#lose(this.#prng.pick(kinds))
@@ -145,6 +145,11 @@ export class DiskLosses {
     return hit === 1 && voters.length === 3 && doVotersAgree(running)
   }
 
+  /** The nodes rely only on a `min.insync.replicas` that is set. */
+  get #isSecondCopyAssured(): boolean {
+    return Number(this.#profile.nodes[0]?.properties.get('min.insync.replicas') ?? 1) > 1
+  }
+
   /** Takes the victims down, and mostly the others too. */
   async #goDown(
     victims: readonly ClusterNode[],
@@ -157,7 +162,7 @@ export class DiskLosses {
     for (const node of down) node.isHeld = true
     for (const node of down) if (!victims.includes(node)) node.kill()
     // The last replica standing commits nothing alone, so the others stay intact.
-    const outlives = down === nodes && victims.length === 1 && this.#profile.minInsyncReplicas > 1
+    const outlives = down === nodes && victims.length === 1 && this.#isSecondCopyAssured
     if (outlives && mayStopCleanly && prng.chance(0.6)) {
       await this.#client.sleep(prng.float() * 3_000)
       if (prng.chance(0.5)) for (const node of victims) await node.stop()

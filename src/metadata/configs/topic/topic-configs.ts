@@ -192,7 +192,7 @@ export const segmentConfigs = {
   }),
   'flush.before.ack': choice('auto', ['auto', 'true', 'false'], {
     origin: 'Highwater',
-    doc: 'Whether records are on disk before they are acknowledged, and on the disks of enough in-sync replicas for acks=all. The value auto means true, unless all brokers name a rack, three or more in all, and no rack has min.insync.replicas of the replicas. Transactions flush with any value, unless both their internal topics set false.',
+    doc: 'Whether records are on disk before they are acknowledged, for acks=all on every in-sync replica. The value auto means true, unless all brokers name a rack, three or more in all, and no rack has min.insync.replicas of the replicas. Transactions flush with any value, unless both their internal topics set false.',
   }),
 }
 
