@@ -84,7 +84,17 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ],
   [
     'durability',
-    ['base', 'metadata', 'liveness', 'security', 'replication', 'http', 'client', 'replicated'],
+    [
+      'base',
+      'io',
+      'metadata',
+      'liveness',
+      'security',
+      'replication',
+      'http',
+      'client',
+      'replicated',
+    ],
   ],
   [
     'console',
