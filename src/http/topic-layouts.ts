@@ -1,5 +1,5 @@
 /** All topics in one answer. Over Kafka's protocol, a thousand topics cost the console sixty requests. */
-import { COORDINATOR_TOPICS } from '../metadata/index.ts'
+import { COORDINATOR_TOPICS, defaultMinIsrOfTopic } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
 import type { HttpCaller } from './access.ts'
@@ -24,7 +24,7 @@ export function* topicLayoutsJson(
   visitor: HttpCaller | null,
 ): Generator<string> {
   // In an image, topics with equal settings mostly share one object.
-  const examples = new Map<object | 'hidden', string>()
+  const examplesByMinIsr = new Map<number, Map<object | 'hidden', string>>()
   let separator = ''
   yield '['
   for (const { name: topic, partitions } of image.topics) {
@@ -32,6 +32,9 @@ export function* topicLayoutsJson(
     const isHidden =
       visitor?.access?.isAuthorizedUnaudited('DESCRIBE_CONFIGS', 'TOPIC', topic) === false
     const settings = isHidden ? 'hidden' : image.configs.ofTopic(topic)
+    const minIsr = defaultMinIsrOfTopic(partitions)
+    const examples = examplesByMinIsr.get(minIsr) ?? new Map<object | 'hidden', string>()
+    examplesByMinIsr.set(minIsr, examples)
     const settingsOf = examples.get(settings) ?? topic
     examples.set(settings, settingsOf)
     const isInternal = COORDINATOR_TOPICS.includes(topic)

@@ -45,6 +45,7 @@ export type { Listener, ListenerPlan, SecurityProtocol } from './configs/listene
 export {
   assuredMinIsr,
   defaultMinIsr,
+  defaultMinIsrOfTopic,
   fewerReplicasWarning,
   minIsrOf,
   withReplicaDefaults,

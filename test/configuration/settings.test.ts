@@ -57,12 +57,13 @@ describe('one environment for the node and for applications', () => {
     KAFKA_REPLICATION_FACTOR: '1',
   }
 
-  test('does not keep the node from starting, and is told in one line', async () => {
+  test('does not keep the node from starting, and its unknown keys share one line', async () => {
     const { isReady, told } = await start(await newNode(), { ...KUBERNETES, ...APPLICATION })
     expect(isReady).toBe(true)
-    const keys = 'brokers (KAFKA_BROKERS), topic (KAFKA_TOPIC), acks (KAFKA_ACKS)'
     expect(told).toEqual([
-      `Ignoring ${keys}, replication.factor (KAFKA_REPLICATION_FACTOR): no such keys`,
+      expect.stringContaining("Ignoring KAFKA_REPLICATION_FACTOR: it may be an application's"),
+      'Ignoring acks (KAFKA_ACKS): it belongs to producers, so set it in each of them',
+      'Ignoring brokers (KAFKA_BROKERS), topic (KAFKA_TOPIC): no such keys',
     ])
   })
 })

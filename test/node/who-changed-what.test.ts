@@ -191,7 +191,7 @@ describe('who changed what', () => {
           'deleted the SCRAM-SHA-256 password of user "eve"',
           'changed the quotas of the default user: producer_byte_rate=9',
           'deleted topic "a"',
-          'created topic "a" with 1 partition(s) and 1 replica(s). That was automatic: the client needed the topic',
+          'created topic "a" with 1 partition(s) and 2 replica(s). That was automatic: the client needed the topic',
         ].map((text) => `"User:alice" (client "test") ${text}`),
       )
       expect(JSON.stringify([world.log, world.node(id).lines])).not.toContain('s3cret')
@@ -329,7 +329,7 @@ describe('a topic that cannot be created', () => {
   ] as const)(
     'for key type %i is logged once a minute, with its setting',
     async ([keyType, key, topic, setting]) => {
-      const world = await startApart()
+      const world = await startApart({ [setting]: '3' })
       await world.run(async () => {
         const client = await world.connectTo(2)
         for (let i = 0; i < 20; i++) {

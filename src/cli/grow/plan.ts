@@ -126,7 +126,9 @@ function raiseOnBrokers({ running }: ClusterState, name: string, wanted: number)
         `node ${id} cannot change ${name} while it runs, as Apache Kafka and older versions of Highwater cannot. Set ${name}=${wanted} in its configuration, and restart it`,
       )
     }
-    return { id, count: Number(value), isOwn: origin === 'broker, dynamic' }
+    // After a lost disk, nodes rely on a second copy only where the minimum is set.
+    const count = name === MIN_IN_SYNC_KEY && origin === 'default' ? 1 : Number(value)
+    return { id, count, isOwn: origin === 'broker, dynamic' }
   })
   const shared = values.filter(({ isOwn }) => !isOwn).map(({ count }) => count)
   const forAll = { target: ALL_BROKERS, name, value: String(Math.max(wanted, ...shared)) }

@@ -232,16 +232,16 @@ function* topicRecords(
 function configDescriber(broker: BrokerSettings): (plan: Plan) => ConfigRows {
   const known = new Map<string, ConfigRows>()
   return ({ configs, assignments }) => {
-    const replicaCount = assignments[0]?.length ?? 0
-    const key = JSON.stringify([replicaCount, ...configs])
-    const rows = known.get(key) ?? configRows(configs, broker, replicaCount)
+    const minIsr = defaultMinIsr(assignments[0]?.length ?? 0)
+    const key = JSON.stringify([minIsr, ...configs])
+    const rows = known.get(key) ?? configRows(configs, broker, minIsr)
     known.set(key, rows)
     return rows
   }
 }
 
-function configRows(configs: Configs, broker: BrokerSettings, replicaCount: number): ConfigRows {
-  const rows = describeTopicConfigs(configs, broker, null, replicaCount).map((row) => ({
+function configRows(configs: Configs, broker: BrokerSettings, minIsr: number): ConfigRows {
+  const rows = describeTopicConfigs(configs, broker, null, minIsr).map((row) => ({
     name: row.name,
     value: row.value,
     readOnly: row.readOnly,

@@ -4,6 +4,7 @@ import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { TopicLayout } from '../../http/index.ts'
+import { within } from '../../io/index.ts'
 import { flushPurposeOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import type { FlushFacts } from '../../metadata/index.ts'
 import { QUEUE_TOPICS } from './topic-facts.ts'
@@ -30,6 +31,9 @@ const KEYS = [
 
 /** A broker encodes each response in one turn of its event loop, so responses should be small. */
 export const TOPICS_PER_REQUEST = 25
+
+/** A broker that is silent for this long is about to leave the in-sync replicas. */
+const BROKER_WAIT_MS = 2_000
 
 /** Long.MAX_VALUE: never. */
 const NEVER = '9223372036854775807'
@@ -145,7 +149,36 @@ async function withSettings(
     settings.push(...(await topicSettings(node, some, KEYS, skipsDenied)))
   }
   const byName = new Map(names.map((name, index) => [name, settings[index]]))
-  return topics.map((it) => factsOf(it, byName.get(it.settingsOf) ?? new Map()))
+  const facts = topics.map((it) => factsOf(it, byName.get(it.settingsOf) ?? new Map()))
+  return withLowestDefaults(client, facts)
+}
+
+/**
+ * Any in-sync replica may lead, and a broker of Apache Kafka has a lower default of
+ * `min.insync.replicas`. So this asks each such broker about one topic that relies on the default.
+ */
+async function withLowestDefaults(
+  client: ClusterClient,
+  topics: TopicFacts[],
+): Promise<TopicFacts[]> {
+  const relying = topics.filter(
+    ({ minInsyncReplicas: it }) => it.origin === 'default' && it.value !== '1',
+  )
+  const brokersOf = ({ partitions }: TopicFacts) => partitions.flatMap(({ inSync }) => inSync)
+  const asked = [...new Set(relying.flatMap(brokersOf))].map(async (id) => {
+    const names = relying.slice(0, 1).map(({ topic }) => topic)
+    const answer = client.node(id).then((node) => topicSettings(node, names, [MIN_ISR]))
+    const [settings] = (await within(client.io.clock, BROKER_WAIT_MS, answer)) ?? []
+    return settings?.get(MIN_ISR)?.value === '1' ? [id] : []
+  })
+  const lenient = (await Promise.all(asked)).flat()
+  if (lenient.length === 0) return topics
+  const affected = new Set(relying)
+  return topics.map((it) => {
+    const id = affected.has(it) ? brokersOf(it).find((one) => lenient.includes(one)) : undefined
+    if (id === undefined) return it
+    return { ...it, minInsyncReplicas: { key: MIN_ISR, value: '1', origin: `broker ${id}` } }
+  })
 }
 
 function factsOf({ topic, isInternal, partitions }: TopicLayout, settings: Settings): TopicFacts {

@@ -18,7 +18,6 @@ import {
   whyIneffectiveOnGroup,
   whyIneffectiveOnTopic,
 } from './ineffective.ts'
-import { defaultMinIsr } from './replica-defaults.ts'
 import { synonymsOfBrokerKey, synonymsOfTopicKey } from './synonyms.ts'
 import { inheritedTopicValues, resolveTopicConfig } from './topic-settings.ts'
 import { topicConfig, topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
@@ -73,13 +72,13 @@ export interface DescribedConfig {
  *
  * @param overrides the topic's own values, from the image
  * @param names the keys to describe; null: all. Unknown ones are left out, unless they are set.
- * @param replicaCount the lowest replication factor of its partitions
+ * @param minIsr its default of `min.insync.replicas`, which depends on its replicas
  */
 export function describeTopicConfigs(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
   names: readonly string[] | null = null,
-  replicaCount = 1,
+  minIsr = 1,
 ): DescribedConfig[] {
   const wanted = names === null ? null : new Set(names)
   const isListed = ({ name, source }: DescribedConfig): boolean =>
@@ -90,9 +89,7 @@ export function describeTopicConfigs(
   const known = topicConfigNames
     .filter((name) => !topicConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => topicRow(name, overrides, broker))
-    .map((row) =>
-      row.name === 'min.insync.replicas' ? withDefault(row, defaultMinIsr(replicaCount)) : row,
-    )
+    .map((row) => (row.name === 'min.insync.replicas' ? withDefault(row, minIsr) : row))
     .map((row) => withHindrance(row, hindered.get(row.name)))
   const unknown = [...overrides]
     .filter(([name]) => topicConfig(name) === undefined && (wanted === null || wanted.has(name)))

@@ -27,6 +27,11 @@ export function defaultMinIsr(replicaCount: number): number {
   return replicaCount >= DEFAULT_REPLICAS ? 2 : 1
 }
 
+/** The default that DescribeConfigs gives for a topic: the lowest of its partitions. */
+export function defaultMinIsrOfTopic(partitions: readonly Replicas[]): number {
+  return partitions.every((it) => minIsrOf(null, it) > 1) ? 2 : 1
+}
+
 /**
  * The `min.insync.replicas` that every leader of the topic demands, and has demanded. Without a
  * setting that is 1: the default of Apache Kafka, and that under which older records were stored.

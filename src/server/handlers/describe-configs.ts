@@ -6,11 +6,11 @@ import { settingsForNewTopics, topicNameProblem } from '../../controller/index.t
 import { Yielder } from '../../io/index.ts'
 import {
   configResourceTypes,
+  defaultMinIsrOfTopic,
   describeBrokerConfigs,
   describeDefaultBrokerConfigs,
   describeGroupConfigs,
   describeTopicConfigs,
-  replicationFactorOf,
 } from '../../metadata/index.ts'
 import type { DescribedConfig } from '../../metadata/index.ts'
 import { DescribeConfigsApi, errorCodes, errorMessage } from '../../protocol/index.ts'
@@ -114,7 +114,7 @@ function configRowsOrError(
         image.configs.ofTopic(resourceName),
         services.brokerSettings(),
         names,
-        topic.partitions.reduce((count, it) => Math.min(count, replicationFactorOf(it)), Infinity),
+        defaultMinIsrOfTopic(topic.partitions),
       )
     }
     case configResourceTypes.BROKER:

@@ -16,7 +16,7 @@ Every key of a topic, a group and a node, and the environment variables. [Config
 
 \`short\`, \`int\` and \`long\` are integers of 16, 32 and 64 bits; \`max\` stands for the largest value of a type. A \`list\` has commas between its items. A node never shows a \`password\`.
 
-Names, types and defaults are Apache Kafka's, but for the defaults of \`log.dir\`, \`listeners\` and \`queued.max.request.bytes\`. Only Highwater has these keys: ${ownKeys()}.
+Names, types and defaults are Apache Kafka's, but for the defaults of \`log.dir\`, \`listeners\` and \`queued.max.request.bytes\`, and those of [the numbers of replicas](../concepts/durability.md#how-many-copies). Only Highwater has these keys: ${ownKeys()}.
 
 ## Topic keys
 
