@@ -1,5 +1,4 @@
 /** Notices an `apply` that returns a new state, as a reducer does, and leaves the real one as it was. */
-import { classOf } from '../base/index.ts'
 import { isObject } from './encoding/copy-result.ts'
 import { checksumOf } from './fingerprint.ts'
 
@@ -9,11 +8,13 @@ import { checksumOf } from './fingerprint.ts'
  */
 export class ReducerCheck {
   readonly #state: object
+  readonly #keyCount: number
   /** Null once the state is known to have changed. */
   #firstChecksum: number | null
 
   constructor(state: object) {
     this.#state = state
+    this.#keyCount = Symbol.iterator in state ? 0 : Object.keys(state).length
     this.#firstChecksum = checksumOf(state)
   }
 
@@ -22,7 +23,7 @@ export class ReducerCheck {
     const state = this.#state
     if (this.#firstChecksum === null || !isObject(result) || result === state) return false
     try {
-      if (!isAlike(state, result, change)) return false
+      if (!this.#isAlike(result, change)) return false
       if (checksumOf(state) === this.#firstChecksum)
         return checksumOf(result) !== this.#firstChecksum
     } catch {
@@ -31,17 +32,20 @@ export class ReducerCheck {
     this.#firstChecksum = null
     return false
   }
-}
 
-/** True for the state's class and fields, with values of the same types, and for its list with the change added. */
-function isAlike(state: object, result: object, change: unknown): boolean {
-  if (Array.isArray(state))
-    return Array.isArray(result) && result.length === state.length + 1 && result.at(-1) === change
-  for (const key in result) if (!(key in state)) return false
-  for (const key in state) {
-    const value: unknown = Reflect.get(state, key)
-    if (!(key in result) || (value !== null && typeof value !== typeof Reflect.get(result, key)))
-      return false
+  /** True for the state's fields with values of the same types, and for its collection with an entry added. */
+  #isAlike(result: object, change: unknown): boolean {
+    const state = this.#state as Record<string, unknown>
+    if (Array.isArray(state))
+      return Array.isArray(result) && result.length === state.length + 1 && result.at(-1) === change
+    if (state instanceof Map || state instanceof Set)
+      return result.constructor === state.constructor && (result as typeof state).size > state.size
+    let keyCount = 0
+    for (const key in result) {
+      const value = state[key]
+      if (value !== null && typeof value !== typeof Reflect.get(result, key)) return false
+      keyCount += 1
+    }
+    return keyCount > 0 && keyCount === this.#keyCount
   }
-  return classOf(state) === classOf(result)
 }

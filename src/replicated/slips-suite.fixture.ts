@@ -44,6 +44,16 @@ export const SLIP_STORIES: Readonly<Record<string, (place: Place) => Promise<voi
     await expectRefusal(shop.commit(1), 'FAILED', /returned a new state/)
   },
 
+  async 'stops at an apply that returns a larger Set, but not a part of the state'(place) {
+    const shop = await place.open({
+      initial: () => new Set([1, 2]),
+      apply: (set: Set<number>, id: number) => new Set(set.has(id) ? [id] : [...set, id]),
+      stateFormat: { encode: serialize, decode: deserialize },
+    })
+    expect(await shop.commit(1)).toEqual(new Set([1]))
+    await expectRefusal(shop.commit(3), 'FAILED', /returned a new state/)
+  },
+
   async 'takes results that only look like the state'(place) {
     const returning = (result: (state: Shop) => object) => ({
       ...V1,

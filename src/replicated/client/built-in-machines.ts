@@ -16,7 +16,7 @@ export interface BuiltInMachines {
   readonly open: typeof ReplicatedMachine.openBuiltIn
   /** Appends an upgrade that counts at any offset. No writer pauses for it, so `migrate` must not fail. */
   appendUpgrade(log: ReplicatedLog, version: number): Promise<unknown>
-  /** Resolves when any instance has stored the snapshot for which commits wait after an upgrade. */
+  /** Resolves when any instance has stored a snapshot after the upgrade. */
   snapshotAfterUpgrade(machine: { snapshotAfterUpgrade(): Promise<void> }): Promise<void>
   /** Loads the newest snapshot, but keeps only what passes the filter. */
   loadFilteredSnapshot(
