@@ -4,6 +4,7 @@ import { LogError } from '../log/errors.ts'
 import { crashCopy, realDisk, realIo, temporaryDirectory } from '../log/logs.fixture.ts'
 import { openLog } from './index.ts'
 import type { Log, LogRecord, OpenLogOptions } from './index.ts'
+import { openForWriting } from './open-log.ts'
 
 export let path = ''
 export let log: Log
@@ -14,6 +15,11 @@ export async function open(at = path, options: OpenLogOptions = {}): Promise<Log
   log = await openLog(at, options)
   opened.push(log)
   return log
+}
+
+/** Opens a state machine's log for writing, which `openLog` refuses. */
+export function openAsCommand(at: string, options: OpenLogOptions): Promise<Log> {
+  return openForWriting(at, options, 'command')
 }
 
 /** Each test of the file that calls this has a directory of its own, and leaves nothing open. */

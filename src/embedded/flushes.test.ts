@@ -60,11 +60,11 @@ test(
 )
 
 test(
-  'a durable tail yields a record only when it is on disk',
+  'a tail yields a record only when it is on disk',
   onMachine(async (open, { volume }) => {
     const log = await open()
     log.append('a')
-    await log.tail(0, { durable: true }).next()
+    await log.tail(0).next()
     expect(unflushed(volume, SEGMENTS)).toEqual([])
   }),
 )
@@ -170,7 +170,7 @@ test.for(['/d/log-0', '/d/log-0/00000000000000000000.log'])(
         disk,
         '/d',
         { acceptLossFrom: 0, onEvent() {} },
-        path.endsWith('.log'),
+        { isMachine: true, ignoresLoss: false },
       )
       expect([disk.exists(path), unflushed(host.volume, new RegExp(`^name ${path}$`))]).toEqual([
         true,

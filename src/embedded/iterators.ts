@@ -38,7 +38,7 @@ export async function* readChunks(
 export async function* readTail(
   log: IteratedLog,
   reader: Reader,
-  { signal, durable = false }: TailOptions,
+  { signal, durable = true }: TailOptions,
 ): AsyncGenerator<LogRecord, void, undefined> {
   const isAborted = (): boolean => signal?.aborted === true
   while (!isAborted() && !log.isClosing()) {

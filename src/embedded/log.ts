@@ -17,15 +17,7 @@ import {
   LogError,
 } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
-import {
-  checkOptions,
-  countFailedSnapshot,
-  emitOrWarn,
-  encodeRecords,
-  measureSnapshot,
-  outOfRangeError,
-  toRecordDrafts,
-} from '../machine/index.ts'
+import { checkOptions, countFailedSnapshot, emitOrWarn, encodeRecords, measureSnapshot, outOfRangeError, toRecordDrafts, withoutIndex } from '../machine/index.ts'
 import type {
   Appended,
   IterateOptions,
@@ -155,9 +147,7 @@ export class OpenedLog implements Log {
     const internals: LogInternals = {
       io: parts.io,
       partition: parts.partition,
-      // The truncation history, from which a backup learns that records it has read were removed.
-      cuts: this.#truncations,
-      uploads: parts.snapshots.uploads,
+      truncations: this.#truncations,
       state: () => (this.#closing !== null ? 'closed' : this.#isTruncating ? 'truncating' : 'open'),
     }
     Object.defineProperty(this, LOG_INTERNALS, { value: internals })
@@ -182,7 +172,7 @@ export class OpenedLog implements Log {
   }
 
   append(record: RecordInput, options?: unknown): Appended {
-    return this.appendAll([record], options)
+    return this.appendAll([record], withoutIndex(options))
   }
 
   appendAll(records: readonly RecordInput[], options?: unknown): Appended {
@@ -197,7 +187,7 @@ export class OpenedLog implements Log {
   }
 
   commit(record: RecordInput, options?: unknown): Promise<number> {
-    return this.commitAll([record], options)
+    return this.commitAll([record], withoutIndex(options))
   }
 
   commitAll(records: readonly RecordInput[], options?: unknown): Promise<number> {
@@ -353,7 +343,7 @@ export class OpenedLog implements Log {
     return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
   }
 
-  erase(options?: unknown): Promise<void> {
+  async erase(options?: unknown): Promise<void> {
     checkOptions('erase', options, NO_OPTIONS)
     return this.eraseAfter(async () => {})
   }

@@ -13,7 +13,6 @@ import {
   DEFAULTS,
   emitOrWarn,
   instrumentCommits,
-  keepNothing,
   Retention,
   TUNING_OPTIONS,
 } from '../machine/index.ts'
@@ -25,7 +24,6 @@ import type { LogParts } from './log.ts'
 import type { Loss } from './losses/inspect.ts'
 import { checkBeforeRecovery, checkWithoutLock, finishAcceptance } from './losses/opening.ts'
 import { isMachineDirectory } from './machine/fingerprint-file.ts'
-import { checkMachineRetention, checkMachineTruncation } from './machine/plain-access.ts'
 import { configOf, ENGINE_OPTIONS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
 import { adaptDisk, anchorDisk, machineIo } from './program-io.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
@@ -56,7 +54,8 @@ export function openLog(path: string, options: ReadOnlyOptions): Promise<ReadOnl
  * when the promise resolves. One process at a time, and one `Log` in it, may have a directory open.
  *
  * Rejects with LogError INVALID (options), LOCKED, WRONG_IDENTITY (a broker's directory),
- * UNREADABLE, FAILED, SNAPSHOT_FAILED, NO_SPACE.
+ * UNSUITABLE (that of a state machine or a store), CORRUPT (see `acceptLossFrom`), UNREADABLE, FAILED,
+ * SNAPSHOT_FAILED, NO_SPACE.
  */
 export function openLog(path: string, options?: OpenLogOptions): Promise<Log>
 export async function openLog(
@@ -65,13 +64,7 @@ export async function openLog(
 ): Promise<Log | ReadOnlyLog> {
   validateOpenArguments(path, options)
   if (options.readOnly === true) return openForReading(path, options)
-  const log = await openForWriting(path, options)
-  if (isMachineDirectory(log.io.disk, path)) {
-    log.beforeTruncation = async (offset) => {
-      if (offset > log.start)
-        checkMachineTruncation(path, offset, (await log.readSnapshot(keepNothing))?.offset)
-    }
-  }
+  const log = await openForWriting(path, options, 'log')
   return instrumentCommits(log, 'commitAll', path, 'internal')
 }
 
@@ -88,10 +81,15 @@ export function validateOpenArguments(
     )
   }
   const known = { ...extraOptionNames, ...OPEN_OPTIONS, ...TUNING_OPTIONS }
-  checkOptions(`open the log ${path}`, options, known)
-  const { readOnly = false } = options
-  if (typeof readOnly !== 'boolean') {
-    const message = `Cannot open a log: readOnly is ${String(readOnly)}, need true or false`
+  checkOptions(
+    `open the log ${path}`,
+    options,
+    options?.readOnly ? { ...known, durable: true } : known,
+  )
+  for (const name of ['readOnly', 'durable']) {
+    const value: unknown = Reflect.get(options, name) ?? false
+    if (typeof value === 'boolean') continue
+    const message = `Cannot open a log: ${name} is ${String(value)}, need true or false`
     throw new LogError('INVALID', message)
   }
 }
@@ -109,17 +107,20 @@ export async function openForReading(
   options: ReadOnlyOptions,
   { io = ioOf(options, path), isMachine = false } = {},
 ): Promise<OpenedReadOnlyLog> {
-  const log = await OpenedReadOnlyLog.open(path, io, options.onEvent)
+  const log = await OpenedReadOnlyLog.open(path, io, options)
   await checkWithoutLock(io.disk, path, options, { isMachine, isThorough: false })
   return log
 }
 
+/** A command takes the directory for what it is: a plain log's, or a state machine's. */
+type Opener = 'log' | 'machine' | 'command'
+
 export async function openForWriting(
   path: string,
   options: OpenLogOptions,
-  { isMachine = false } = {},
+  opener: Opener,
 ): Promise<OpenedLog> {
-  const log = await openIgnoringMoveMarker(path, options, { isMachine })
+  const log = await openIgnoringMoveMarker(path, options, { opener })
   try {
     // `highwater log move` migrates a log to or from a cluster, and leaves a marker file in the
     // directory. It writes that file under the directory's lock, so check only now that we hold it.
@@ -138,7 +139,7 @@ export async function openForWriting(
 export async function openIgnoringMoveMarker(
   path: string,
   options: OpenLogOptions,
-  { isMachine = false } = {},
+  { opener, ignoresLoss = false }: { opener: Opener; ignoresLoss?: boolean },
 ): Promise<OpenedLog> {
   const programIo = ioOf(options, path)
   const lock = new DirLock(programIo.disk, path)
@@ -161,8 +162,9 @@ export async function openIgnoringMoveMarker(
       ...ENGINE_OPTIONS,
       lock,
       async beforeRecovery() {
-        checkMachineRetention(io.disk, path, config)
-        acceptedLoss = await checkBeforeRecovery(io.disk, path, options, isMachine)
+        const isMachine = opener === 'machine' || isMachineDirectory(io.disk, path)
+        if (isMachine && opener === 'log') throw machineDirectoryError(path)
+        acceptedLoss = await checkBeforeRecovery(io.disk, path, options, { isMachine, ignoresLoss })
       },
       configOf: () => config,
       retentionCheckIntervalMs: options.retentionCheckMs ?? DEFAULTS.retentionCheckMs,
@@ -183,6 +185,11 @@ export async function openIgnoringMoveMarker(
     await manager.close()
     throw error
   }
+}
+
+function machineDirectoryError(path: string): LogError {
+  const message = `Cannot open ${path} for writing with openLog: it belongs to a state machine or a store, whose state would change unnoticed. Pass readOnly: true, or use openStateMachine or openStore`
+  return new LogError('UNSUITABLE', message)
 }
 
 async function openPartition(

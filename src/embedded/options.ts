@@ -16,6 +16,7 @@ export const OPEN_OPTIONS: Readonly<Record<keyof OpenLogOptions, true>> = {
   journalBytes: true,
   compression: true,
   snapshot: true,
+  acceptLossFrom: true,
   onEvent: true,
   io: true,
   readOnly: true,

@@ -35,7 +35,7 @@ export function retentionFile(
     // This throws once the log is closed, when another process may own the directory.
     void partition.logStart
     const next = new RetentionTable([...table.entries, ...entries])
-    const bytes = encodeSnapshot({ offset: 0, data: Buffer.from(JSON.stringify(next.entries)) })
+    const bytes = encodeReaders(next.entries)
     try {
       await replaceAtomically(io.disk, `${path}/${READERS_FILE}`, bytes)
       isInDoubt = true
@@ -85,6 +85,10 @@ export function retentionFile(
         return work()
       }),
   }
+}
+
+export function encodeReaders(entries: readonly Entry[]): Buffer {
+  return encodeSnapshot({ offset: 0, data: Buffer.from(JSON.stringify(entries)) })
 }
 
 /** Throws LogError CORRUPT, FAILED. */

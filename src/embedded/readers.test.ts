@@ -138,8 +138,7 @@ describe('the tail of an embedded log', () => {
         if (found.length === 3) stop.abort()
       }
     })()
-    await soon()
-    expect(found).toEqual(['a'])
+    await expect.poll(() => found).toEqual(['a'])
     log.append('b')
     await soon()
     log.append('c')
@@ -181,12 +180,19 @@ describe('the tail of an embedded log', () => {
     expect(await next).toEqual({ done: true, value: undefined })
   })
 
-  test('with durable yields nothing that a power cut could lose', async () => {
+  test('with durable: false does not wait for a flush', async () => {
+    await open()
+    log.append('a')
+    await log.tail(0, { durable: false }).next()
+    expect(log.durableEnd).toBe(0)
+  })
+
+  test('yields nothing that a power cut could lose', async () => {
     await open()
     const stop = new AbortController()
     const seen: number[] = []
     const reading = (async () => {
-      for await (const record of log.tail(0, { durable: true, signal: stop.signal })) {
+      for await (const record of log.tail(0, { signal: stop.signal })) {
         expect(log.durableEnd).toBeGreaterThan(record.offset)
         seen.push(record.offset)
         if (seen.length === 20) stop.abort()

@@ -193,8 +193,10 @@ test('a snapshot inside a batch that was cut survives a flipped bit in that batc
   machine.powerCut()
   machine.powerOn()
   machine.volume.flipBit(FIRST_SEGMENT, 100, 0)
-  const next = await world.settle(openLog('/log', { io: machine.process('two').io }))
-  expect([next.loadSnapshot()?.offset, next.end]).toEqual([2, 3])
+  const { io } = machine.process('two')
+  await expect(world.settle(openLog('/log', { io }))).rejects.toThrow('acceptLossFrom: 2.')
+  const next = await world.settle(openLog('/log', { io, acceptLossFrom: 2, onEvent() {} }))
+  expect([next.loadSnapshot()?.offset, next.end]).toEqual([2, 2])
 })
 
 /** The log has eight batches of four commits in four segments, and a snapshot at its start. */

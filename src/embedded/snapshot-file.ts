@@ -21,8 +21,6 @@ export const SNAPSHOT_HEADER_BYTES = 28
 const DATA_BYTES_MAX = 2 ** 31 - 1 - SNAPSHOT_HEADER_BYTES
 /** A commit's flush can wait in the device's queue behind a snapshot's, so that must stay small. */
 const UNFLUSHED_BYTES_MAX = 4 * SNAPSHOT_CHUNK_BYTES
-/** To discard so much takes a device a few milliseconds. */
-export const FREED_BYTES_MAX = 8 * SNAPSHOT_CHUNK_BYTES
 
 /** Copies a program's bytes. Throws LogError INVALID, TOO_LARGE. */
 export function copyOfData(data: Uint8Array): SnapshotData {
@@ -121,21 +119,6 @@ export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
   const stored = parseHeader(bytes, offset, bytes.length)
   if (stored === null || stored.crc32c !== crc32c(bytes, OFFSET_POSITION)) return null
   return { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) }
-}
-
-/**
- * Frees a file's blocks a few at a time. A file system that discards freed blocks at once holds up
- * each commit's flush meanwhile. It leaves a file with a hard link alone. Rejects with DiskError.
- */
-export async function shrinkInSteps(disk: Disk, path: string): Promise<void> {
-  if ((disk.stat(path)?.linkCount ?? 1) > 1) return
-  const file = disk.open(path, 'write')
-  try {
-    for (let size = file.size() - FREED_BYTES_MAX; size > 0; size -= FREED_BYTES_MAX)
-      await file.truncateAsync(size)
-  } finally {
-    file.close()
-  }
 }
 
 /** Reads each chunk while the caller works on the one before. */

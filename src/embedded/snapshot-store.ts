@@ -21,13 +21,7 @@ import type {
   SnapshotReader,
   StateAt,
 } from '../machine/index.ts'
-import {
-  decodeSnapshot,
-  FREED_BYTES_MAX,
-  readSnapshotFile,
-  shrinkInSteps,
-  writeSnapshotFile,
-} from './snapshot-file.ts'
+import { decodeSnapshot, readSnapshotFile, writeSnapshotFile } from './snapshot-file.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
@@ -40,13 +34,11 @@ export const COPY_SUFFIX = '.copy'
  * because it may be all that is left of the state.
  */
 const STRAY_SUFFIX = '.stray'
-/** The suffix of a file that is being written or removed. Opening the log removes such files. */
+/** The suffix of a file that is being written. Opening the log removes such files. */
 const TEMPORARY_SUFFIX = '.tmp'
 const SNAPSHOTS_RETAINED = 2
 
 export class SnapshotStore {
-  /** The backup's running uploads. Their files must keep their bytes, also after a removal. */
-  readonly uploads = { count: 0 }
   readonly #disk: Disk
   readonly #path: string
   readonly #onEvent: OpenLogOptions['onEvent']
@@ -255,7 +247,7 @@ export class SnapshotStore {
     const obsolete = this.#offsets
       .slice(SNAPSHOTS_RETAINED)
       .filter((candidate) => candidate !== oldestCovering && candidate < heldStart)
-    return this.#remove(obsolete, (offset) => this.#removeInSteps(offset))
+    return this.#remove(obsolete)
   }
 
   /**
@@ -305,11 +297,11 @@ export class SnapshotStore {
     this.#offsets = [offset, ...otherOffsets].sort((a, b) => b - a)
   }
 
-  /** Off the event loop. The snapshots leave the list at once, so that no reader chooses one of them. */
-  #remove(
-    offsets: readonly number[],
-    removeFile = (offset: number) => this.#disk.removeAsync(this.#pathOf(offset)),
-  ): Promise<void> {
+  /**
+   * Off the event loop. The snapshots leave the list at once, so that no reader chooses one of them.
+   * A file is only unlinked, so that whoever has it open can read it to its end.
+   */
+  #remove(offsets: readonly number[]): Promise<void> {
     this.#offsets = this.#offsets.filter((it) => !offsets.includes(it))
     const removing = this.#removed.then(async () => {
       for (const [index, offset] of offsets.entries()) {
@@ -317,7 +309,7 @@ export class SnapshotStore {
           if (this.#copiedOffsets.has(offset))
             await this.#disk.removeAsync(this.#pathOf(offset, COPY_SUFFIX))
           this.#copiedOffsets.delete(offset)
-          await removeFile(offset)
+          await this.#disk.removeAsync(this.#pathOf(offset))
         } catch (error) {
           // A later truncation or erasure must still find them.
           for (const remaining of offsets.slice(index)) this.#register(remaining)
@@ -327,28 +319,6 @@ export class SnapshotStore {
     })
     this.#removed = removing.catch(() => undefined)
     return removing
-  }
-
-  /** A reader that still has a large file open then finds it short, and takes a newer snapshot. */
-  #removeInSteps(offset: number): Promise<void> {
-    const disk = this.#disk
-    const path = this.#pathOf(offset)
-    if ((disk.stat(path)?.sizeBytes ?? 0) <= FREED_BYTES_MAX) return disk.removeAsync(path)
-    const temporary = this.#pathOf(offset, TEMPORARY_SUFFIX)
-    let name = path
-    const shrink = async (): Promise<void> => {
-      disk.rename(path, temporary)
-      name = temporary
-      // A power cut must not bring a shortened file back under a snapshot's name.
-      await this.sync()
-      const isLink = disk
-        .list(this.#path)
-        .some((entry) => entry.isLink === true && temporary.endsWith(entry.name))
-      if (this.uploads.count === 0 && !isLink) await shrinkInSteps(disk, temporary)
-    }
-    // The steps only spare the commits a wait. The file must go without them too, as on a full disk.
-    const remove = () => disk.removeAsync(name)
-    return shrink().then(remove, remove)
   }
 
   #warnOfDamage(offset: number): void {

@@ -6,7 +6,7 @@ import { openLog } from './index.ts'
 test.each([
   ['are not loaded once the log has grown past them', null],
   ['do not displace a new snapshot with a lower offset', 2],
-])('snapshots that a crash has left beyond the log end %s', async (_, offset) => {
+])('snapshots that lie beyond the log end %s', async (_, offset) => {
   const world = new World({ seed: 1 })
   const { io } = world.machine('a').process('one')
   const run = async (): Promise<number | null> => {
@@ -22,7 +22,8 @@ test.each([
     await log.close()
     for (const [path, bytes] of files) io.disk.writeFile(path, bytes)
 
-    const next = await openLog('/d', { io })
+    await expect(openLog('/d', { io })).rejects.toThrow('acceptLossFrom: 1.')
+    const next = await openLog('/d', { io, acceptLossFrom: 1, onEvent() {} })
     for (let i = 0; i < 5; i++) await next.commit('new')
     if (offset !== null) await next.saveSnapshot({ offset, data: Buffer.from('new') })
     return next.loadSnapshot()?.offset ?? null

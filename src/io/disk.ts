@@ -143,15 +143,11 @@ export interface FileStat {
   readonly modifiedMs: number
   /** The same for all paths of one file system. Absent where the disk cannot tell. */
   readonly device?: number
-  /** How many names the file has: more than one if it has hard links. Absent where there are none. */
-  readonly linkCount?: number
 }
 
 export interface DirectoryEntry {
   readonly name: string
   readonly kind: 'file' | 'directory' | 'other'
-  /** It is a symbolic link, and `kind` is that of its target. */
-  readonly isLink?: true
 }
 
 export type DiskErrorCode =

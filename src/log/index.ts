@@ -50,6 +50,7 @@ export {
   LOG_SUFFIX,
   offsetFileName,
   offsetOfFileName,
+  PARTITION_METADATA,
   RECOVERY_POINT_CHECKPOINT_FILE,
   RESERVE_FILE,
   SWAP_SUFFIX,

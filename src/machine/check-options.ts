@@ -12,6 +12,11 @@ export function checkOptions(action: string, options: unknown, known: object): v
   if (problem !== null) throw new LogError('INVALID', `Cannot ${action}: ${problem}`)
 }
 
+/** `list.map(log.commit, log)` passes an index in the place of the options. */
+export function withoutIndex<Options>(options: Options | number): Options | undefined {
+  return typeof options === 'number' ? undefined : options
+}
+
 /**
  * The options for opening that tune one of the two logs. The other accepts and ignores them, so that
  * one program can open either. An option whose absence would change a result is not among them.

@@ -24,14 +24,7 @@ export interface StateMachineOptions<
 >
   extends
     Omit<OpenLogOptions, (typeof RECORD_DELETING_OPTIONS)[number]>,
-    MachineOptions<State, Change, Result, Previous, Input> {
-  /**
-   * Opens although confirmed changes are missing or damaged, and deletes all changes from this offset
-   * on. It has an effect only if it is the offset that the error CORRUPT names, and not with
-   * `readOnly`. Remove it after one opening.
-   */
-  readonly acceptLossFrom?: number | undefined
-}
+    MachineOptions<State, Change, Result, Previous, Input> {}
 
 /** The part of a Standard Schema (https://standardschema.dev) that a state machine uses. */
 export interface ChangeSchema<Input, Output> {

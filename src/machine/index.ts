@@ -20,7 +20,7 @@ export {
   isMet,
   ofCommit,
 } from './calls.ts'
-export { checkOptions, TUNING_OPTIONS } from './check-options.ts'
+export { checkOptions, TUNING_OPTIONS, withoutIndex } from './check-options.ts'
 export { CommitQueue } from './commit-queue.ts'
 export type { Commit } from './commit-queue.ts'
 export type {

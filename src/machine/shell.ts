@@ -3,7 +3,7 @@
  * `history/contracts.ts` document them.
  */
 import { abortable, CALL_OPTIONS, checkCommitOptions, COMMIT_OPTIONS } from './calls.ts'
-import { checkOptions } from './check-options.ts'
+import { checkOptions, withoutIndex } from './check-options.ts'
 import type { CommitQueue } from './commit-queue.ts'
 import type { ChangeFeed } from './history/changes.ts'
 import type { ChangesOptions, OpenReaderOptions } from './history/contracts.ts'
@@ -110,8 +110,7 @@ export function commitTo(
   given: CommitOptions | undefined,
 ): Promise<unknown> {
   try {
-    // `list.map(shop.commit, shop)` passes an index.
-    const options = typeof given === 'number' ? undefined : given
+    const options = withoutIndex(given)
     checkOptions('commit', options, COMMIT_OPTIONS)
     const refusal = status.commitRefusal()
     if (refusal !== null) throw refusal

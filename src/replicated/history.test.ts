@@ -1,6 +1,7 @@
 /** History and named readers in simulated time. `test/queue/history.e2e.ts` has real brokers. */
+import { openAsCommand } from '../embedded/embedded-logs.fixture.ts'
 import { describe, expect, test } from 'vitest'
-import { openLog, openStateMachine, openStore } from '../embedded/index.ts'
+import { openStateMachine, openStore } from '../embedded/index.ts'
 import { keepNothing } from '../machine/index.ts'
 import type { StoreSettings } from '../store/index.ts'
 import {
@@ -89,7 +90,7 @@ describe('an embedded state machine', () => {
       await fill(list, 'abc')
       await readTo(list, 'reader', 'c')
       await list.close()
-      const log = await openLog('/log', { io: place.io, onEvent() {} })
+      const log = await openAsCommand('/log', { io: place.io, onEvent() {} })
       await log.truncateFrom(1)
       await log.commitAll(['"x"', '"y"', '"z"'])
       await log.close()

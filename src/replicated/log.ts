@@ -1,16 +1,8 @@
 /** Implements {@link Log}, where the members are documented. */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { checkMachineTruncation } from '../embedded/directory/index.ts'
-import { LogError, CoalescingTask } from '../log/index.ts'
-import {
-  checkOptions,
-  dataOf,
-  disableWriteMethods,
-  keepAll,
-  keepNothing,
-  outOfRangeError,
-} from '../machine/index.ts'
+import { CoalescingTask, LogError } from '../log/index.ts'
+import { checkOptions, dataOf, disableWriteMethods, keepAll, keepNothing, outOfRangeError, withoutIndex } from '../machine/index.ts'
 import type { LogRecord, RecordInput, SnapshotData, StateAt } from '../machine/index.ts'
 import type {
   CallOptions,
@@ -91,7 +83,7 @@ export class ReplicatedLog implements Log {
   }
 
   commit(record: RecordInput, options?: CommitOptions): Promise<number> {
-    return this.commitAll([record], options)
+    return this.commitAll([record], withoutIndex(options))
   }
 
   commitAll(records: readonly RecordInput[], options?: CommitOptions): Promise<number> {
@@ -136,7 +128,8 @@ export class ReplicatedLog implements Log {
   }
 
   tail(offset = this.end, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
-    checkOptions('call tail', options, READ_OPTIONS)
+    // A program may share these options with an embedded log. Here all records are committed.
+    checkOptions('call tail', options, { ...READ_OPTIONS, durable: true })
     return this.#tail(offset, options)
   }
 
@@ -276,15 +269,17 @@ export class ReplicatedLog implements Log {
 }
 
 /** Rejects with LogError INVALID if a state machine needs the records below `offset`. */
-async function protectMachine(
-  { records, snapshots, fingerprints }: LogStorage,
-  offset: number,
-): Promise<void> {
-  if (offset <= records.start) return
+async function protectMachine(storage: LogStorage, offset: number): Promise<void> {
+  const { records, snapshots } = storage
+  if (offset <= records.start || !(await isMachineLog(storage))) return
+  const snapshotOffset = (await snapshots.newest())?.offset ?? 0
+  if (offset <= snapshotOffset) return
+  const message = `Cannot truncate '${records.topic.name}' before offset ${offset}: it belongs to a state machine, and no snapshot has the changes from offset ${snapshotOffset} on. Open it with openStateMachine and call log.truncateBefore, which takes a snapshot first`
+  throw new LogError('INVALID', message)
+}
+
+export async function isMachineLog({ snapshots, fingerprints }: LogStorage): Promise<boolean> {
   // A plain log applies no bytes.
-  const isMachine =
-    (await snapshots.list()).some(({ appliedBytes }) => appliedBytes > 0) ||
-    (await fingerprints.exist())
-  if (isMachine)
-    checkMachineTruncation(`'${records.topic.name}'`, offset, (await snapshots.newest())?.offset)
+  const hasApplied = (await snapshots.list()).some(({ appliedBytes }) => appliedBytes > 0)
+  return hasApplied || fingerprints.exist()
 }

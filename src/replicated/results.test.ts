@@ -1,8 +1,9 @@
 /** Results and the ids of changes, in simulated time. */
+import { openAsCommand } from '../embedded/embedded-logs.fixture.ts'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { operateDirectory } from '../embedded/description/index.ts'
 import { snapshotOffsetOf } from '../embedded/directory/index.ts'
-import { openLog, openStateMachine } from '../embedded/index.ts'
+import { openStateMachine } from '../embedded/index.ts'
 import type { LogEvent } from '../embedded/index.ts'
 import { planLogTrim } from '../machine/description/index.ts'
 import type { OperatedLog } from '../machine/description/index.ts'
@@ -115,7 +116,7 @@ describe('an embedded state machine', () => {
         ['123456789', 37],
         ['1', 36],
       ] as const) {
-        const log = await openLog(path, { io })
+        const log = await openAsCommand(path, { io })
         await log.truncateFrom(0)
         await log.commit({ value, timestampMs })
         await log.close()

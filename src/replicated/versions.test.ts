@@ -1,4 +1,5 @@
 /** Versions of both state machines on the simulated world: the shared suite, races and crashes. */
+import { openAsCommand } from '../embedded/embedded-logs.fixture.ts'
 import { describe, expect, test } from 'vitest'
 import { checkStateMachine, openLog, openStateMachine } from '../embedded/index.ts'
 import type { LogEvent } from '../embedded/index.ts'
@@ -33,7 +34,7 @@ function onDisk(world: LogWorld, machine = 'embedded') {
     open: (options: object) => openStateMachine('/log', settings(options)),
     check: (options: object) => checkStateMachine('/log', settings(options)),
     follow: (options: object) => openStateMachine('/log', { ...settings(options), readOnly: true }),
-    openLog: (options = {}) => openLog('/log', { ...common, ...options }),
+    openLog: () => openAsCommand('/log', common),
   }
 }
 
@@ -47,13 +48,11 @@ function inCluster(world: LogWorld, machine?: string) {
   }
 }
 
-test.for(['embedded', 'replicated'])(
-  'a script cannot truncate the changes that a state machine needs: %s',
-  (kind) =>
+test('a script cannot truncate the changes that a replicated state machine needs',
     LogWorld.with(1, async (world) => {
-      const place = kind === 'embedded' ? onDisk(world) : inCluster(world)
+      const place = inCluster(world)
       const truncate = async (offset: number): Promise<number> => {
-        const log = await ('openLog' in place ? place.openLog() : world.openLog())
+        const log = await world.openLog()
         try {
           return await log.truncateBefore(offset)
         } finally {
@@ -69,7 +68,7 @@ test.for(['embedded', 'replicated'])(
       expect(await shop.log.truncateBefore(3)).toBe(3)
       await shop.close()
       expect(await run(place, V1)).toEqual({ paid: [1, 2, 3] })
-    })(),
+    }),
 )
 
 test(
@@ -100,15 +99,11 @@ describe('an embedded state machine', () => {
   }))
     it(title, story)
 
-  it('is safe from the retention of a script, even if it has never closed', async (place, world) => {
+  it('is safe from a script, even if it has never closed', async (place, world) => {
     await (await place.open(V1)).commit(1)
     place.process.kill()
     const next = onDisk(world)
-    for (const options of [{ retentionMs: 0 }, { retentionBytes: 0 }])
-      await expectRefusal(next.openLog(options), 'INVALID', /Remove the option/)
-    const log = await next.openLog()
-    await expectRefusal(log.truncateBefore(1), 'INVALID', /state machine/)
-    await log.close()
+    await expectRefusal(openLog('/log', { io: next.process.io }), 'UNSUITABLE', /readOnly/)
     expect(await run(next, V1)).toEqual({ paid: [1] })
   })
 

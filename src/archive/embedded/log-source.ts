@@ -1,11 +1,13 @@
 /** An open embedded log as the archiver's source: its durable records, and its snapshots and readers as files. */
 import {
+  BACKUP_TRUNCATION_MARKER_FILE,
   decodeSnapshot,
+  encodeReaders,
+  isMachineDirectory,
   READERS_FILE,
   SNAPSHOT_HEADER_BYTES,
   snapshotFileChunks,
   snapshotOffsetOf,
-  BACKUP_TRUNCATION_MARKER_FILE,
 } from '../../embedded/directory/index.ts'
 import type { LogInternals } from '../../embedded/directory/index.ts'
 import type { Disk } from '../../io/index.ts'
@@ -31,12 +33,12 @@ export class LogSource implements Source {
     this.ancestry = ancestry
     this.#path = path
     this.#log = log
-    this.#readCutCount = this.#agreedCutCount = log.cuts.count
+    this.#readCutCount = this.#agreedCutCount = log.truncations.count
   }
 
   /** It takes one step of the event loop, so records and snapshots are of the same moment. */
   async read(): Promise<Reading> {
-    const { partition, cuts, io } = this.#log
+    const { partition, truncations, io } = this.#log
     const state = this.#log.state()
     if (state !== 'open') throw new Error(`The log ${this.#path} is ${state}.`)
     const start = partition.logStart
@@ -52,18 +54,25 @@ export class LogSource implements Source {
     }
     const isUncovered = damagedName !== null && start > 0 && files.size === 0
     const doubts = isUncovered ? [`${damagedName} is damaged, and no other covers the start.`] : []
-    if (io.disk.exists(`${this.#path}/${READERS_FILE}`)) {
-      // It is small, and often replaced, so read it now.
-      const bytes = io.disk.readFile(`${this.#path}/${READERS_FILE}`)
+    if (isMachineDirectory(io.disk, this.#path)) {
+      // The file is small, and often replaced, so read it now. Even an empty one marks the restored
+      // directory as a machine's.
+      const file = `${this.#path}/${READERS_FILE}`
+      const bytes = io.disk.exists(file) ? io.disk.readFile(file) : encodeReaders([])
       const version = bytes.toString('hex', 0, SNAPSHOT_HEADER_BYTES)
       if (decodeSnapshot(bytes, 0) === null) doubts.push(`The file ${READERS_FILE} is damaged.`)
       else files.set(READERS_FILE, { version, read: async () => bytes })
     }
-    this.#readCutCount = cuts.count
-    const bounds = { start, end, version: cuts.count, tombstoneMs: null }
+    this.#readCutCount = truncations.count
+    const bounds = { start, end, version: truncations.count, tombstoneMs: null }
     const mayBeCut = io.disk.exists(`${this.#path}/${BACKUP_TRUNCATION_MARKER_FILE}`)
     return {
-      version: [start, end, cuts.count, ...Array.from(files.values(), (it) => it.version)].join(),
+      version: [
+        start,
+        end,
+        truncations.count,
+        ...Array.from(files.values(), (it) => it.version),
+      ].join(),
       doubts,
       logs: new Map([[LOG_NAME, { ...bounds, mayBeCut }]]),
       files,
@@ -74,15 +83,15 @@ export class LogSource implements Source {
     const [want] = wants
     if (want === undefined) return []
     const answer = await this.#answer(want, Math.min(bytesMax, READ_BYTES_MAX))
-    const isCut = this.#log.cuts.tookBelow(want.offsetEnd, this.#readCutCount)
+    const isCut = this.#log.truncations.tookBelow(want.offsetEnd, this.#readCutCount)
     return [isCut ? { log: want.log, kind: 'failed', reason: 'it was truncated' } : answer]
   }
 
   /** Call it when an exact point has the last reading. A later cut must be announced anew. */
   noteArchived(): void {
-    const { io, cuts } = this.#log
+    const { io, truncations } = this.#log
     const file = `${this.#path}/${BACKUP_TRUNCATION_MARKER_FILE}`
-    const isFollowed = this.#log.state() === 'open' && cuts.count === this.#readCutCount
+    const isFollowed = this.#log.state() === 'open' && truncations.count === this.#readCutCount
     if (isFollowed && io.disk.exists(file)) io.disk.removeFile(file)
   }
 
@@ -106,8 +115,8 @@ export class LogSource implements Source {
 
   /** The checksum tells of truncations that happened while no backup ran. */
   async #has({ offsetEnd, mark }: NonNullable<FetchRange['previous']>): Promise<boolean> {
-    const { partition, cuts } = this.#log
-    if (cuts.tookBelow(offsetEnd, this.#agreedCutCount)) return false
+    const { partition, truncations } = this.#log
+    if (truncations.tookBelow(offsetEnd, this.#agreedCutCount)) return false
     const options = { maxBytes: 0, offsetEndMax: partition.durableEnd, minOneBatch: true }
     const result = await partition.read(offsetEnd - 1, options)
     if (result.kind === 'outOfRange') return offsetEnd <= result.logStart
@@ -126,8 +135,6 @@ export class LogSource implements Source {
 
   async *#readSnapshot(name: string, offset: number, version: string): AsyncGenerator<Buffer> {
     const file = this.#log.io.disk.open(`${this.#path}/${name}`, 'read')
-    const { uploads = { count: 0 } } = this.#log
-    uploads.count++
     try {
       const chunks = snapshotFileChunks(file, offset)
       const { value: header } = await chunks.next()
@@ -138,7 +145,6 @@ export class LogSource implements Source {
       this.#damaged.add(version)
       throw new Error('it is damaged')
     } finally {
-      uploads.count--
       file.close()
     }
   }

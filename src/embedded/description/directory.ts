@@ -19,7 +19,10 @@ export async function describeDirectory(
 ): Promise<LogDescription> {
   const { disk } = io
   const damage: string[] = []
-  const log = await OpenedReadOnlyLog.open(path, io, ({ message }) => void damage.push(message))
+  const log = await OpenedReadOnlyLog.open(path, io, {
+    durable: false,
+    onEvent: ({ message }) => void damage.push(message),
+  })
   try {
     const { start, end } = log
     const table = readTable(disk, path)
@@ -35,8 +38,7 @@ export async function describeDirectory(
     })
     snapshots.sort((a, b) => b.offset - a.offset)
     const noted = readStop(disk, path, 'snapshotFailed')
-    // Ignore a note of a failed snapshot that is older than the newest snapshot. Highwater 0.4 does
-    // not remove it when a later snapshot succeeds.
+    // Ignore a note of a failed snapshot that is older than the newest snapshot. A crash can leave it.
     const snapshotFailure = noted && noted.offset >= (snapshots[0]?.offset ?? 0) ? noted : null
     const growth = growthOf({ log: path, start, table, snapshots, snapshotFailure })
     const offsets = snapshots.map(({ offset }) => offset)

@@ -4,7 +4,6 @@ import type { OperatedLog } from '../../machine/description/index.ts'
 import type { LogEvent, LogIo } from '../../machine/index.ts'
 import { EMBEDDED_TOPIC, hasEmbeddedLog } from '../directory/internals.ts'
 import type { OpenedLog } from '../log.ts'
-import { isMachineDirectory } from '../machine/fingerprint-file.ts'
 import { openForWriting } from '../open-log.ts'
 import { ReadOnlyLogFiles } from '../read-only/files.ts'
 import { OpenedReadOnlyLog } from '../read-only/log.ts'
@@ -29,13 +28,10 @@ export async function operateDirectory(
   const { disk } = io
   if (!hasEmbeddedLog(disk, path))
     throw new LogError('NOT_FOUND', `Cannot find an embedded log in ${path}`)
-  // Open a state machine's log as one, so that missing files are refused. After a recovery they
-  // could no longer be put back.
-  const how = { isMachine: isMachineDirectory(disk, path) }
   const writable = isDryRun
     ? null
-    : await openForWriting(path, { io, onEvent }, how).catch(explainLock)
-  const log = writable ?? (await OpenedReadOnlyLog.open(path, io, onEvent))
+    : await openForWriting(path, { io, onEvent }, 'command').catch(explainLock)
+  const log = writable ?? (await OpenedReadOnlyLog.open(path, io, { onEvent, durable: false }))
   const writer = (): OpenedLog => present(writable, 'a dry run changes nothing')
   try {
     const { start, end } = log

@@ -10,7 +10,7 @@ export async function readStoreInDirectory(
   limits: LoadLimits,
 ): Promise<StoreContents> {
   // The rows are the same if a damaged snapshot is passed over, so that needs no warning.
-  const log = await OpenedReadOnlyLog.open(path, io, () => {})
+  const log = await OpenedReadOnlyLog.open(path, io, { onEvent() {}, durable: false })
   try {
     return await loadStore(
       {

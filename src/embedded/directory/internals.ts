@@ -22,7 +22,7 @@ export function hasEmbeddedLog(disk: Disk, path: string): boolean {
  */
 export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
 
-/** The log's named readers and the settings of its history, if it has any (history/file.ts). */
+/** The named readers and the settings of a state machine's history, if it has any. */
 export const READERS_FILE = 'readers'
 
 /**
@@ -41,18 +41,13 @@ export const BACKUP_TRUNCATION_MARKER_FILE = 'backup.truncated'
  * The key of the property of an open log that holds its {@link LogInternals}. The two bundles may
  * be of different versions, so increment the number whenever that interface changes.
  */
-export const LOG_INTERNALS: unique symbol = Symbol.for('highwater.log.inside.1')
+export const LOG_INTERNALS: unique symbol = Symbol.for('highwater.log.inside.2')
 
 export interface LogInternals {
   readonly io: LogIo
   readonly partition: Pick<PartitionLog, 'logStart' | 'durableEnd' | 'read'>
-  /**
-   * The log's truncations ("cuts"). `tookBelow` tells whether one of them has removed records below
-   * an offset. Other versions of the backup library rely on both names.
-   */
-  readonly cuts: Pick<Truncations, 'count' | 'tookBelow'>
-  /** The backup counts here the snapshot files that it has open. A log of 0.6 has no such count. */
-  readonly uploads?: { count: number }
+  /** From these a backup learns that records which it has read were removed. */
+  readonly truncations: Pick<Truncations, 'count' | 'tookBelow'>
   /**
    * While the state is `truncating`, the records and the snapshots may be inconsistent with each
    * other.

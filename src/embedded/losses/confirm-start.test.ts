@@ -18,7 +18,7 @@ test.each(['its exit', 'a power cut'])('a trimmed log opens without a warning af
     await shop.open()
     expect([shop.list.log.start, shop.events]).toEqual([1, []])
     await shop.list.removeReader('slow')
-    await (await openLog('/d', shop.restart())).truncateBefore(7)
+    await (await shop.openAsPlainLog()).truncateBefore(7)
     stop()
     expect([(await openLog('/d', shop.restart())).start, shop.events]).toEqual([7, []])
     const log = await openLog('/d', shop.restart())

@@ -19,14 +19,17 @@ import { StoredFiles } from './stored-files.ts'
 export const EPOCH_FILE = `${PARTITION_DIR}/${LEADER_EPOCH_CHECKPOINT_FILE}`
 
 /**
- * Records are lost: the best snapshot and the records after it reach only `offset`, but the log had
- * reached `offsetEnd`.
+ * Records are lost from `offset` on, and the log had reached `offsetEnd`. A state machine cannot get
+ * past the first of them that no snapshot covers. A plain log reports damage between sound records to
+ * whoever reads there, so for it only the records at its two ends count.
  */
 export interface Loss {
   readonly offset: number
   readonly offsetEnd: number
   /** False if the log is trimmed, and no snapshot is left from which a replay could start. */
   readonly hasState: boolean
+  /** A plain log has lost its first segments, and nothing else. They ended at `offsetEnd`. */
+  readonly isAtStart?: true
 }
 
 export interface Findings {
@@ -63,7 +66,8 @@ export async function inspectLog(
   const inspection = new Inspection(files, path, findings, options)
   const recoveryPoint = await inspection.checkRecoveryPoint()
   const start = await inspection.checkStart(recoveryPoint, epochs[0]?.startOffset)
-  findings.loss = await inspection.findLoss(start, recoveryPoint, readDataLossMarker(disk, path))
+  const markedEnd = options.isMachine ? readDataLossMarker(disk, path) : 0
+  findings.loss = (await inspection.findLoss(start, recoveryPoint, markedEnd)) ?? findings.loss
   return findings
 }
 
@@ -113,10 +117,14 @@ class Inspection {
     // reports them.
     if (this.#options.isMachine && first > Math.max(stored, snapshot)) return stored
     if (first > Math.max(stored, epochStart ?? 0)) {
-      this.#warn(
-        'log.lost',
-        `${this.#path} lacks the segments of the offsets ${stored} to ${first - 1}`,
-      )
+      // After a crash, a trim may have removed them before it could note the new start.
+      if (isClean && first > snapshot) {
+        this.#findings.loss = { offset: stored, offsetEnd: first, hasState: true, isAtStart: true }
+        this.#findings.checkpoints.set(LOG_START_CHECKPOINT_FILE, first)
+      } else {
+        const message = `${this.#path} lacks the segments of the offsets ${stored} to ${first - 1}`
+        this.#warn('log.lost', message)
+      }
     }
     if (earlier >= stored) return earlier
     const isInDoubt = earlier === epochStart && differInOneBit(stored, earlier)
@@ -159,9 +167,15 @@ class Inspection {
       this.#snapshots.filter((it) => it >= start && it <= snapshotMax),
     )
     const offset = await files.soundEnd(snapshot ?? start, offsetEnd)
-    return offset < offsetEnd
-      ? { offset, offsetEnd, hasState: start === 0 || snapshot !== null }
-      : null
+    if (offset >= offsetEnd) return null
+    if (this.#options.isMachine)
+      return { offset, offsetEnd, hasState: start === 0 || snapshot !== null }
+    // Recovery keeps the sound records behind damage only below the recovery point.
+    const keptEnd = files.has(META_PROPERTIES) ? await files.lastSoundEnd(offsetEnd) : 0
+    if (keptEnd < offsetEnd) return { offset: Math.max(offset, keptEnd), offsetEnd, hasState: true }
+    if (tailEnd < offsetEnd)
+      this.#findings.checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, offsetEnd)
+    return null
   }
 
   async #reaches(offset: number): Promise<boolean> {

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { sleep } from '../../io/index.ts'
 import { buildEmptyBatch, wholeBatches } from '../../records/index.ts'
-import { openLog } from '../index.ts'
+import { openIgnoringMoveMarker } from '../open-log.ts'
 import { Shop, upTo } from './shop.fixture.ts'
 
 const SEGMENT = '/d/log-0/00000000000000000000.log'
@@ -36,8 +36,9 @@ test.each([SEGMENT, '/d/log-0'])(
       for (const options of [{}, {}, { acceptLossFrom: 99 }])
         await expect(shop.open(options)).rejects.toMatchObject(refusalAt(100))
       await expect(shop.open({ acceptLossFrom: true })).rejects.toMatchObject({ code: 'INVALID' })
-      // A tool recovers the log in between.
-      await (await openLog('/d', shop.restart())).close()
+      // A move that has begun recovers the log in between.
+      const how = { opener: 'command', ignoresLoss: true } as const
+      await (await openIgnoringMoveMarker('/d', shop.restart(), how)).close()
       for (const options of [{}, { readOnly: true }])
         await expect(shop.open(options)).rejects.toMatchObject({ code: 'CORRUPT' })
       expect(await shop.open({ acceptLossFrom: 100 })).toEqual(upTo(100))
@@ -83,7 +84,7 @@ test('a refusal changes no file, so the missing segments can be put back', () =>
 test('damage that a snapshot covers, a torn tail and truncateFrom are no loss', () =>
   withShop(async (shop) => {
     const { disk } = shop
-    await (await openLog('/d', shop.restart())).truncateFrom(125)
+    await (await shop.openAsPlainLog()).truncateFrom(125)
     shop.host.volume.flipBit(SEGMENT, 70, 0)
     disk.writeFile(SEGMENT, Buffer.concat([disk.readFile(SEGMENT), Buffer.from('torn')]))
     expect(await shop.open()).toEqual(upTo(125))
@@ -95,13 +96,11 @@ test('a snapshot beyond the end is set aside, where nothing loads it, until eras
     await expect(shop.open()).rejects.toMatchObject(refusalAt(0))
     await shop.open({ acceptLossFrom: 0 })
     await shop.commit(1, 120)
-    const options = shop.restart()
     // Only a plain log can be truncated without a snapshot.
-    shop.disk.removeFile('/d/fingerprint')
-    const log = await openLog('/d', options)
+    const log = await shop.openAsPlainLog()
     expect(log.loadSnapshot()).toBeNull()
     await log.truncateBefore(5)
-    await sleep(options.io.clock, 12 * 60_000)
+    await sleep(shop.host.process('clock').io.clock, 12 * 60_000)
     expect(shop.files(), 'the daily erasure has run').not.toContain(SEGMENT)
     const snapshots = () => shop.files().filter((file) => file.includes('snapshot-'))
     expect(snapshots()).toEqual(['/d/snapshot-00000000000000000100.stray'])
@@ -191,7 +190,7 @@ test('damage in a commit from before the journal is not cut as a torn tail', () 
     await shop.open()
     await commitAndDamageTheSecond(shop)
     await expect(shop.open()).rejects.toMatchObject(refusalAt(151))
-    const log = await openLog('/d', shop.restart())
+    const log = await shop.openAsPlainLog()
     expect([log.end, (await log.read(152)).length]).toEqual([200, 48])
     await expect(shop.open()).rejects.toMatchObject(refusalAt(151))
     expect(await shop.open({ acceptLossFrom: 151 })).toEqual(upTo(151))

@@ -22,45 +22,45 @@ import { nullIfMissing, PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/fil
 import { EPOCH_FILE, inspectLog } from './inspect.ts'
 import type { Findings, InspectOptions, Loss } from './inspect.ts'
 
-type Options = Pick<OpenLogOptions, 'onEvent'> & { readonly acceptLossFrom?: unknown }
+type Options = Pick<OpenLogOptions, 'onEvent' | 'acceptLossFrom'>
 
 /**
  * Runs under the lock, before recovery. A refusal changes nothing, so that it is the same each time,
  * and the missing files can still be put back. Rejects with LogError or DiskError.
  *
- * @returns the loss that a state machine has accepted, for {@link finishAcceptance}
+ * @returns the accepted loss at which the log must end, for {@link finishAcceptance}
  */
 export async function checkBeforeRecovery(
   disk: Disk,
   path: string,
   options: Options,
-  isMachine: boolean,
+  { isMachine, ignoresLoss }: { isMachine: boolean; ignoresLoss: boolean },
 ): Promise<Loss | null> {
-  const acceptedOffset = isMachine ? options.acceptLossFrom : undefined
-  if (acceptedOffset !== undefined && !Number.isSafeInteger(acceptedOffset))
+  const { acceptLossFrom } = options
+  if (acceptLossFrom !== undefined && !Number.isSafeInteger(acceptLossFrom))
     throw new LogError(
       'INVALID',
       `Cannot open ${path}: acceptLossFrom must be the offset that a refusal has named`,
     )
   checkIdentity(disk, path)
-  const findings = await inspectLog(disk, path, {
-    isMachine,
-    isThorough: acceptedOffset !== undefined,
-  })
+  const isThorough = isMachine && acceptLossFrom !== undefined
+  const findings = await inspectLog(disk, path, { isMachine, isThorough })
   const { loss, checkpoints } = findings
-  if (isMachine && loss !== null) {
-    if (loss.offset !== acceptedOffset || !loss.hasState) throw refusalOf(path, loss)
+  if (loss !== null && !ignoresLoss && (loss.offset !== acceptLossFrom || !loss.hasState))
+    throw refusalOf(path, loss, isMachine)
+  const cut = ignoresLoss || loss?.isAtStart ? null : loss
+  if (cut !== null) {
     // Recovery then cuts the log there, as it does after a crash.
-    checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, loss.offset)
+    checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, cut.offset)
     await removeCleanShutdown(disk, path)
   }
   report(path, findings, options)
-  // Record the loss in a marker file. Recovery removes all other signs of it, and a state machine
-  // that opens this log later must still be refused.
-  await writeDataLossMarker(disk, path, loss?.offsetEnd ?? 0)
+  // Recovery removes all other signs of the loss. Until its acceptance is finished, a state machine
+  // that opens this log must still be refused.
+  if (isMachine) await writeDataLossMarker(disk, path, loss?.offsetEnd ?? 0)
   for (const [name, offset] of checkpoints)
     await writeDurably(disk, path, name, encodeCheckpoint([`${EMBEDDED_TOPIC} 0 ${offset}`]))
-  if (isMachine && loss !== null) await keepOffsetInLog(disk, path, loss.offset)
+  if (cut !== null) await keepOffsetInLog(disk, path, cut.offset)
   if (findings.isEpochFileWrong) disk.removeFile(`${path}/${EPOCH_FILE}`)
   // The partition's folder is lost. Make an empty one, so that recovery continues the log after its
   // snapshot. A partition that is created anew would start at offset 0.
@@ -68,7 +68,7 @@ export async function checkBeforeRecovery(
     disk.makeDirectory(`${path}/${PARTITION_DIR}`)
     await disk.syncDirectory(path)
   }
-  return isMachine ? loss : null
+  return cut
 }
 
 /**
@@ -108,7 +108,7 @@ export async function checkWithoutLock(
   if (findings.loss === null && findings.checkpoints.size === 0) return
   // A writer may have changed the files between two of our reads.
   if (JSON.stringify(await inspect()) !== JSON.stringify(findings)) return
-  if (how.isMachine && findings.loss !== null) throw refusalOf(path, findings.loss)
+  if (findings.loss !== null) throw refusalOf(path, findings.loss, how.isMachine)
   report(path, findings, options)
 }
 
@@ -152,14 +152,19 @@ function report(path: string, { events, loss }: Findings, { onEvent }: Options):
   emitOrWarn({ level: 'error', event: 'log.lost', message: `${path}: ${describe(loss)}` }, onEvent)
 }
 
-function describe({ offset, offsetEnd }: Loss): string {
-  return `its files show that it had reached offset ${offsetEnd}, but records are missing or damaged at offset ${offset}`
+function describe({ offset, offsetEnd, isAtStart }: Loss): string {
+  return isAtStart
+    ? `it lacks the segments of the offsets ${offset} to ${offsetEnd - 1}`
+    : `its files show that it had reached offset ${offsetEnd}, but records are missing or damaged at offset ${offset}`
 }
 
-function refusalOf(path: string, loss: Loss): LogError {
+function refusalOf(path: string, loss: Loss, isMachine: boolean): LogError {
+  const [effect, lost] = isMachine
+    ? ['the state would lack confirmed changes', 'all changes from there on']
+    : ['it would lack confirmed records', 'those records']
   const step = loss.hasState
-    ? `To give up all changes from there on, open it once for writing with acceptLossFrom: ${loss.offset}`
+    ? `To give up ${lost}, open it once for writing with acceptLossFrom: ${loss.offset}`
     : 'No snapshot is usable either. To start with an empty state, move the directory away'
-  const message = `Cannot open ${path}: ${describe(loss)}, so the state would lack confirmed changes. Put back the missing files, such as ${PARTITION_DIR}/*.log, or restore a backup. ${step}. See ${manualPage('docs/operations/troubleshooting.md', 'Files are missing or damaged')}`
+  const message = `Cannot open ${path}: ${describe(loss)}, so ${effect}. Put back the missing files, such as ${PARTITION_DIR}/*.log, or restore a backup. ${step}. See ${manualPage('docs/operations/troubleshooting.md', 'Files are missing or damaged')}`
   return new LogError('CORRUPT', message)
 }

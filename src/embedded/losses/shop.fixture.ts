@@ -1,8 +1,8 @@
 /** A state machine on a simulated disk, whose files a test harms between two runs. */
 import { expect } from 'vitest'
 import { World } from '../../../sim/index.ts'
-import { openStateMachine } from '../index.ts'
-import type { LogEvent, StateMachine } from '../index.ts'
+import { openLog, openStateMachine } from '../index.ts'
+import type { Log, LogEvent, StateMachine } from '../index.ts'
 
 type List = StateMachine<{ ids: number[] }, number, number>
 
@@ -42,6 +42,15 @@ export class Shop {
       ...options,
     })
     return this.list.state.ids
+  }
+
+  /** Removes what marks the directory as a machine's. */
+  openAsPlainLog(options: object = {}): Promise<Log> {
+    const common = this.restart()
+    const { disk } = common.io
+    for (const { name } of disk.list('/d'))
+      if (/fingerprint|readers/.test(name)) disk.removeFile(`/d/${name}`)
+    return openLog('/d', { ...common, ...options })
   }
 
   /** Each change is its own offset. */

@@ -78,6 +78,27 @@ export class StoredFiles extends ReadOnlyLogFiles {
     return Math.min(offset, offsetEnd)
   }
 
+  /** The offset after the last sound batch, whatever is damaged before it. 0 if there is none. */
+  async lastSoundEnd(offsetEnd: number): Promise<number> {
+    let end = 0
+    const visit = (header: BatchHeader): void => {
+      if (header.leaderEpoch <= 0) end = Math.max(end, offsetEndOf(header))
+    }
+    for (const baseOffset of this.segments.toReversed()) {
+      const file = this.openSegment(baseOffset)
+      if (file === null) continue
+      const range = { ...this.#rangeOf(file, baseOffset), offsetEnd: Infinity, mayHaveGaps: false }
+      await runReadsAsync(scanForDamage(range, visit)).finally(() => file.close())
+      if (end > 0) break
+    }
+    return Math.min(end, offsetEnd)
+  }
+
+  #rangeOf(file: DiskFile, baseOffset: number) {
+    const writes = this.#writes.filter((write) => write.segmentBaseOffset === baseOffset)
+    return { ...afterReplay(file, writes), baseOffset }
+  }
+
   async #soundEndIn(
     file: DiskFile,
     baseOffset: number,
@@ -93,8 +114,7 @@ export class StoredFiles extends ReadOnlyLogFiles {
         end = Math.max(end, offsetEndOf(header))
       return end < offsetEnd
     }
-    const writes = this.#writes.filter((write) => write.segmentBaseOffset === baseOffset)
-    const range = { ...afterReplay(file, writes), baseOffset }
+    const range = this.#rangeOf(file, baseOffset)
     const index = this.bytesOf(`${PARTITION_DIR}/${offsetFileName(baseOffset, INDEX_SUFFIX)}`)
     const entry =
       index && decodeOffsetEntries(index, baseOffset).findLast((it) => it.offset < offset)

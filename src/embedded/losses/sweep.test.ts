@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { byDepth, sample, seeds } from '../../../test/harness/depth.ts'
 import type { Prng } from '../../base/index.ts'
-import { LogError, openLog } from '../index.ts'
+import { LogError } from '../index.ts'
 import { Shop, upTo } from './shop.fixture.ts'
 
 /** Null removes the file. */
@@ -70,7 +70,16 @@ async function checkMachine(shop: Shop, file: string, end: number): Promise<void
 }
 
 async function checkLog(shop: Shop, file: string, start: number, end: number): Promise<void> {
-  const log = await openOrRemove(shop, file, () => openLog('/d', shop.restart()))
+  const log = await openOrRemove(shop, file, () => shop.openAsPlainLog()).catch(
+    (error: unknown) => {
+      expect(String(error)).toContain('acceptLossFrom')
+      const acceptLossFrom = Number(/acceptLossFrom: (\d+)/.exec(String(error))?.[1])
+      return shop.openAsPlainLog({ acceptLossFrom })
+    },
+  )
+  // No offset is given out again unless the program has accepted that.
+  if (!shop.events.some(({ event, level }) => event === 'log.lost' && level === 'error'))
+    expect(log.end).toBeGreaterThanOrEqual(end)
   const offsets: number[] = []
   let isNamed = shop.events.some(({ event }) =>
     ['log.lost', 'log.start.unconfirmed'].includes(event),

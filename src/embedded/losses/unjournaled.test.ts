@@ -43,8 +43,7 @@ describe.each(Object.entries(HARMS))('%s', (_, harm) => {
       await end(log, shop)
       const options = shop.restart()
       harm(shop, lastSegment(shop))
-      await openLog('/d', options)
-      expect(eventsOf(shop)).toContain('log.lost')
+      await expect(openLog('/d', options)).rejects.toThrow('acceptLossFrom')
     }),
   )
 

@@ -14,6 +14,11 @@ export interface ReadOnlyOptions extends Omit<OpenLogOptions, 'readOnly'> {
    * Opens the log without a lock and writes nothing, so that another process may write meanwhile.
    */
   readonly readOnly: true
+  /**
+   * With false, it also shows records that a power cut can still take back. By default it fsyncs
+   * them first, which on Windows needs the right to write their files.
+   */
+  readonly durable?: boolean | undefined
 }
 
 export interface ReadOnlyMachineOptions<
@@ -26,9 +31,8 @@ export interface ReadOnlyMachineOptions<
   extends ReadOnlyOptions, MachineOptions<State, Change, Result, Previous, Input> {}
 
 /**
- * Shows the records that the writer has written to its files, which are those that survive a crash
- * of its process. It has every commit that has resolved. It may also have records that are not
- * flushed yet, and that a power cut can lose.
+ * Shows the records that the writer has written to its files, once they survive a power cut. It has
+ * every commit that has resolved, also while no writer runs.
  *
  * If the writer truncates the end of the log below records that this reader has seen, every later
  * call rejects with LogError OUT_OF_RANGE: open it again. The truncation goes undetected only if,
@@ -36,8 +40,8 @@ export interface ReadOnlyMachineOptions<
  * errors are CORRUPT, FAILED (the disk) and CLOSED. There is no `onDamage` option to skip corrupt
  * records: a corrupt batch also makes the later records of its segment unreadable.
  *
- * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment
- * is corrupt. After a power cut, commits may be only in the commit journal, the log's write-ahead
+ * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if its last records
+ * are missing or corrupt. After a power cut, commits may be only in the commit journal, the log's write-ahead
  * file: opening can then reject with BUSY until a writer has opened the log.
  */
 export interface ReadOnlyLog extends AsyncDisposable {

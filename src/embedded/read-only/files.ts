@@ -16,7 +16,9 @@ import {
   offsetOfFileName,
   PAGE_BYTES,
   pagesOfNextChange,
+  PARTITION_METADATA,
   planReplay,
+  readDurableEnd,
   readFrames,
   RECOVERY_POINT_CHECKPOINT_FILE,
   SWAP_SUFFIX,
@@ -81,6 +83,8 @@ export class ReadOnlyLogFiles {
   readonly #path: string
   /** Reads treat it as part of its segment, as the next writer will. */
   #unfinishedWrite: UnfinishedWrite | null = null
+  /** The last segment whose name {@link makeDurable} has fsynced. */
+  #namedSegment = -1
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk
@@ -168,6 +172,26 @@ export class ReadOnlyLogFiles {
       cursor = passed.next
     }
     return this.read(cursor, maxBytes, Math.max(offsetEnd, cursor.offset + 1))
+  }
+
+  /**
+   * Resolves when the records that were read in these segments, up to `end`, survive a power cut.
+   * The writer notes only some of its flushes, and after a power cut its notes may be old. So the
+   * reader fsyncs the rest itself, which is right whether or not a writer runs.
+   */
+  async makeDurable(segments: Iterable<number>, end: BatchCursor): Promise<void> {
+    const disk = this.#disk
+    if (end.offset <= Math.max(this.recoveryPoint(), readDurableEnd(disk, this.#path))) return
+    for (const segment of segments) await syncFile(disk, this.#segmentPath(segment))
+    if (this.#unfinishedWrite !== null) await syncFile(disk, journalPath(this.#path))
+    const folder = `${this.#path}/${PARTITION_DIR}`
+    if (end.segment !== this.#namedSegment) await disk.syncDirectory(folder)
+    // The writer of a new log leaves these to its first flush.
+    if (this.#namedSegment < 0) {
+      await syncFile(disk, `${folder}/${PARTITION_METADATA}`)
+      await disk.syncDirectory(this.#path)
+    }
+    this.#namedSegment = end.segment
   }
 
   /** The offsets of the snapshot files, in descending order. */
@@ -294,12 +318,29 @@ export class ReadOnlyLogFiles {
   }
 
   openSegment(segment: number): DiskFile | null {
-    const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
+    const path = this.#segmentPath(segment)
     const open = (suffix: string) => nullIfMissing(() => this.#disk.open(path + suffix, 'read'))
     // An erasure replaces a segment by renaming a `.swap` file, perhaps between two of these
     // attempts. So try the usual name a second time.
     return open('') ?? open(SWAP_SUFFIX) ?? open('')
   }
+
+  #segmentPath(segment: number): string {
+    return `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
+  }
+}
+
+/** A file that is gone was deleted, or replaced by a durable one. */
+async function syncFile(disk: Disk, path: string): Promise<void> {
+  const sync = async (mode: 'read' | 'write'): Promise<void> => {
+    const file = nullIfMissing(() => disk.open(path, mode))
+    await file?.sync().finally(() => file.close())
+  }
+  await sync('read').catch((error: unknown) => {
+    // Windows flushes only through a handle with write access.
+    if (error instanceof DiskError && error.code === 'DENIED') return sync('write')
+    throw error
+  })
 }
 
 async function readAndClose(

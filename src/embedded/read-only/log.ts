@@ -29,7 +29,7 @@ import { NO_OPTIONS, READ_OPTIONS } from '../call-options.ts'
 import { hasEmbeddedLog } from '../directory/internals.ts'
 import { throwIfMoveMarkerExists } from '../directory/move-marker.ts'
 import { corruptError, decodeRecords, EXPANSION_MAX, sizeOfRecord } from '../reading.ts'
-import type { ReadOnlyLog } from './contracts.ts'
+import type { ReadOnlyLog, ReadOnlyOptions } from './contracts.ts'
 import { cursorAfter, ReadOnlyLogFiles } from './files.ts'
 import type { BatchCursor, BatchesRead } from './files.ts'
 
@@ -49,6 +49,7 @@ const WRITE_METHODS = [
   'truncateFrom',
 ]
 
+type Options = Pick<ReadOnlyOptions, 'onEvent' | 'durable'>
 type OptionsOf<Call extends 'iterate' | 'tail'> = NonNullable<Parameters<ReadOnlyLog[Call]>[1]>
 const ITERATE_OPTIONS: OptionNames<OptionsOf<'iterate'>> = { maxBytes: true, offsetEnd: true }
 const TAIL_OPTIONS: OptionNames<OptionsOf<'tail'>> = { maxBytes: true, signal: true }
@@ -57,6 +58,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly path: string
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
+  readonly #isDurable: boolean
   readonly #files: ReadOnlyLogFiles
   readonly #refreshTask = new CoalescingTask(() =>
     this.#withErrorHandling(() => this.#refreshStartAndEnd()),
@@ -71,21 +73,18 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   /** Set once the log was closed, or truncated by the writer. All later calls throw it. */
   #failure: LogError | null = null
 
-  private constructor(path: string, io: LogIo, onEvent: OpenLogOptions['onEvent']) {
+  private constructor(path: string, io: LogIo, { onEvent, durable = true }: Options) {
     this.path = path
     this.#io = io
     this.#onEvent = onEvent
+    this.#isDurable = durable
     this.#files = new ReadOnlyLogFiles(io.disk, path)
     disableWriteMethods(this, WRITE_METHODS)
   }
 
   /** Rejects with LogError NOT_FOUND, UNREADABLE, BUSY, CORRUPT, FAILED. */
-  static async open(
-    path: string,
-    io: LogIo,
-    onEvent: OpenLogOptions['onEvent'],
-  ): Promise<OpenedReadOnlyLog> {
-    const log = new OpenedReadOnlyLog(path, io, onEvent)
+  static async open(path: string, io: LogIo, options: Options = {}): Promise<OpenedReadOnlyLog> {
+    const log = new OpenedReadOnlyLog(path, io, options)
     await log.#withErrorHandling(async () => {
       checkNoUnfinishedRestore(io.disk, path)
       if (!hasEmbeddedLog(io.disk, path))
@@ -104,7 +103,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return this.#end?.offset ?? 0
   }
 
-  sync(options?: unknown): Promise<void> {
+  async sync(options?: unknown): Promise<void> {
     checkOptions('sync', options, NO_OPTIONS)
     return this.#refreshTask.request()
   }
@@ -137,7 +136,11 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     offset = this.end,
     options: OptionsOf<'tail'> = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    checkOptions('call tail', options, TAIL_OPTIONS)
+    // A program may share these options with the writer's `tail`.
+    checkOptions('call tail', options, {
+      ...TAIL_OPTIONS,
+      ...(this.#isDurable && { durable: true }),
+    })
     return this.#tail(offset, options)
   }
 
@@ -226,16 +229,19 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
       let end = this.#end
       if (end === null || end.offset < start)
         end = files.cursorAtSegmentOf(Math.max(start, flushedEnd - 1))
+      const segments = new Set<number>()
       for (;;) {
         const batches = await files.read(end, READ_BYTES)
         if (batches === null) throw this.#failAsTruncated()
         if (batches.headers.length === 0) break
         end = batches.next
+        segments.add(end.segment)
       }
       // The writer may have removed the segments that we were about to read.
       if (end.offset < files.logStart() && files.logStart() > start) continue
       if (end.offset < Math.min(flushedEnd, files.recoveryPoint()))
         throw this.#corruptError(end.offset)
+      if (this.#isDurable && segments.size > 0) await files.makeDurable(segments, end)
       this.#start = Math.min(start, end.offset)
       this.#end = end
       return

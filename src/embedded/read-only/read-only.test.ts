@@ -1,7 +1,7 @@
 /** A process that only reads, beside the writer, on a simulated disk. */
 import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
-import { sleep } from '../../io/index.ts'
+import { DiskError, sleep } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { World } from '../../world/index.ts'
 import type { Machine } from '../../world/index.ts'
@@ -29,6 +29,7 @@ function simulate(work: (stage: Stage) => Promise<void>, seed = 1): Promise<void
       stat: (path) => io.disk.stat(path),
       list: (path) => io.disk.list(path),
       readFile: (path) => io.disk.readFile(path),
+      syncDirectory: (path) => io.disk.syncDirectory(path),
       open: (path, mode) => (expect(mode).toBe('read'), io.disk.open(path, mode)),
     }
     return { io: { ...io, disk: disk as Disk }, readOnly: true } as const
@@ -112,6 +113,52 @@ test('after a power cut, a read-only log does not open while commits are only in
     expect(await codeOf(() => openLog(PATH, reader()))).toBe('BUSY')
     await using _writer = await openLog(PATH, { io: machine.process('writer').io })
     expect((await openLog(PATH, reader())).end).toBe(100)
+  }))
+
+test.for(['runs', 'is killed'])(
+  'what a read-only log has shown survives a power cut, while the writer %s',
+  async (how) => {
+    for (const seed of seeds(4, 10, 100)) {
+      await simulate(async ({ machine, reader }) => {
+        const process = machine.process('appender')
+        const log = await openLog(PATH, { io: process.io, segmentBytes: 1024 })
+        for (let n = 0; n < 20; n++) await log.commit('committed')
+        for (let n = 0; n < 20; n++) log.append('appended'.repeat(10))
+        if (how === 'is killed') process.kill()
+        const shown = await valuesOf((await openLog(PATH, reader())).iterate())
+        expect(shown.length).toBeGreaterThanOrEqual(20)
+        machine.powerCut()
+        machine.powerOn()
+        const recovered = await openLog(PATH, { io: machine.process('writer').io, onEvent() {} })
+        expect((await valuesOf(recovered.iterate())).slice(0, shown.length)).toEqual(shown)
+      }, seed)
+    }
+  },
+)
+
+test('a read-only log flushes nothing that the writer has noted as durable, nor with durable: false', () =>
+  simulate(async ({ machine, writer, reader }) => {
+    const log = await openLog(PATH, writer)
+    await log.commit('a')
+    machine.volume.inject({ operations: ['sync'], effect: { kind: 'fail', code: 'IO' } })
+    const copy = await openLog(PATH, reader())
+    log.append('b')
+    expect((await openLog(PATH, { ...reader(), durable: false })).end).toBe(2)
+    expect([await codeOf(() => copy.sync()), copy.end]).toEqual(['FAILED', 1])
+  }))
+
+test('a read-only log flushes through a handle for writing where one for reading cannot, as on Windows', () =>
+  simulate(async ({ machine, writer }) => {
+    ;(await openLog(PATH, writer)).append('a')
+    const { io } = machine.process('reader')
+    const denied = () => Promise.reject(new DiskError('DENIED', 'sync', FIRST_SEGMENT))
+    const open = io.disk.open.bind(io.disk)
+    io.disk.open = (path, mode) =>
+      Object.assign(open(path, mode), mode === 'read' && { sync: denied })
+    expect((await openLog(PATH, { io, readOnly: true })).end).toBe(1)
+    machine.powerCut(0)
+    machine.powerOn()
+    expect((await openLog(PATH, { io: machine.process('writer').io })).end).toBe(1)
   }))
 
 test('a read-only state machine has every resolved commit after sync, while the writer trims its log', async () => {

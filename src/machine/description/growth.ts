@@ -2,6 +2,7 @@
 import { counted, isoTime, manualPage } from '../../base/index.ts'
 import type { MachineStop } from '../../base/index.ts'
 import { DISPUTE } from '../history/retention.ts'
+import { UNLIMITED } from '../history/table.ts'
 import type { RetentionTable } from '../history/table.ts'
 
 export interface GrowthCause {
@@ -51,7 +52,7 @@ export function growthOf(facts: GrowthFacts): GrowthCause[] {
   }
   const { keepChangesMs } = table.settings
   if (keepChangesMs > 0 && older > start) {
-    const time = keepChangesMs === Number.MAX_SAFE_INTEGER ? 'ever' : `${keepChangesMs} ms`
+    const time = keepChangesMs === UNLIMITED ? 'ever' : `${keepChangesMs} ms`
     const text = `keepChangesMs keeps its changes for ${time}`
     add('history', text, `Lower it in the program, or run: highwater log trim ${log}`)
   }

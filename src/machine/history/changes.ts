@@ -1,5 +1,4 @@
 /** Reads a state machine's log as decoded changes. It never reads ahead of the machine's state. */
-import { checkOptions } from '../check-options.ts'
 import { crc32c } from '../../base/index.ts'
 import { unlessAborted } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -7,6 +6,7 @@ import { AppliedState } from '../applied-state.ts'
 import type { LogRecord } from '../log/records.ts'
 import { nodeUtil } from '../node-util.ts'
 import type { OptionNames } from '../../base/index.ts'
+import { checkOptions } from '../check-options.ts'
 import type { ChangesOptions, ChangeWithResult, FollowOptions, StoredChange } from './contracts.ts'
 import { Replay } from './replay.ts'
 import type { ReplaySource } from './replay.ts'

@@ -8,8 +8,8 @@ export interface HistoryOptions {
    */
   readonly keepChangesMs?: number | undefined
   /**
-   * How many changes a named reader may keep from being trimmed. Beyond that it loses them. May be
-   * Infinity. A new log has 10,000,000.
+   * How many changes a named reader may keep from being trimmed. Beyond that it loses them. A new
+   * log has Infinity.
    */
   readonly readerLagMax?: number | undefined
 }
@@ -64,8 +64,9 @@ export interface OpenReaderOptions {
   readonly from?: number | Date | undefined
   /**
    * For a program that stores its last change together with its own data: moves the reader to right
-   * after that change. Null moves it to offset 0, and undefined is refused. With `timestampMs`, opening notices if a restored
-   * log has another change at that offset.
+   * after that change. Null moves it to offset 0. With `timestampMs`, opening notices if a restored
+   * log has another change at that offset. An `after` that is given but undefined is refused, unless
+   * `from` is given.
    */
   readonly after?: { readonly offset: number; readonly timestampMs?: number } | null | undefined
 }

@@ -1,4 +1,4 @@
-/** Warns of a reader that holds back many bytes. `readerLagMax` counts changes, so a disk may fill long before. */
+/** Names a reader that holds back many bytes, before it fills the disk. */
 import { formatSize } from '../../base/index.ts'
 import type { LogEvent } from '../log/options.ts'
 import type { RetentionTable } from './table.ts'

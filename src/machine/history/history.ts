@@ -1,7 +1,7 @@
 /** Implements {@link MachineHistory}, where the members are documented. */
-import { checkOptions } from '../check-options.ts'
 import { LogError } from '../../log/index.ts'
 import type { OptionNames } from '../../base/index.ts'
+import { checkOptions } from '../check-options.ts'
 import { ChangeFeed, deletedError, isOffset } from './changes.ts'
 import type { Changes, ChangeSource } from './changes.ts'
 import type {

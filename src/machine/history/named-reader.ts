@@ -1,7 +1,7 @@
 /** Implements {@link ChangeReader}, where the members are documented. */
-import { checkOptions } from '../check-options.ts'
 import type { Timer } from '../../io/index.ts'
 import { CoalescingTask, LogError } from '../../log/index.ts'
+import { checkOptions } from '../check-options.ts'
 import { ChangeFeed, FOLLOW_OPTIONS, isOffset } from './changes.ts'
 import type { Changes, ChangeSource } from './changes.ts'
 import type { ChangeReader, FollowOptions } from './contracts.ts'

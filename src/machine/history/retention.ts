@@ -11,7 +11,7 @@ import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
 import { HeldBytes } from './held-bytes.ts'
 import { listedResultsStart, resultsStartOf } from './snapshot-source.ts'
 import type { SnapshotSource } from './snapshot-source.ts'
-import { isFurther, RetentionTable, SETTING_NAMES } from './table.ts'
+import { isFurther, RetentionTable, SETTING_NAMES, settingsEntry, UNLIMITED } from './table.ts'
 import type { Entry, ReaderPosition, Settings } from './table.ts'
 
 /** While a reader of this name exists, no record and no snapshot is deleted. */
@@ -127,13 +127,11 @@ export class Retention {
   async #configure(options: HistoryOptions, { onlyHigher = false } = {}): Promise<void> {
     const changes = SETTING_NAMES.flatMap((name) => {
       const stored = this.storage.table.settings[name]
-      // JSON has no Infinity.
-      const value = Math.min(options[name] ?? stored, Number.MAX_SAFE_INTEGER)
+      const value = Math.min(options[name] ?? stored, UNLIMITED)
       return value > stored || (value < stored && !onlyHigher) ? [[name, value]] : []
     })
     if (changes.length === 0) return
-    const settings = Object.fromEntries(changes) as Partial<Settings>
-    const entry: Entry = { type: 'settings', ...settings }
+    const entry = settingsEntry(Object.fromEntries(changes) as Partial<Settings>)
     await this.#inTurn(() => (onlyHigher ? this.storage.append([entry]) : this.#giveUp(entry)))
   }
 

@@ -38,15 +38,28 @@ export function isFurther(a: Progress, b: Progress): boolean {
  * an id counts, so these entries may be repeated, and come in any order.
  */
 export type Entry =
-  | ({ readonly type: 'settings' } & Partial<Settings>)
+  | ({ readonly type: 'settings'; readonly isChosen?: true } & Partial<Settings>)
   | ({ readonly type: 'reader'; readonly replaces: string | null } & ReaderPosition)
   | ({ readonly type: 'progress' } & ReaderPosition)
   | { readonly type: 'removal'; readonly name: string; readonly replaces: string }
 
 export const SETTING_NAMES = ['keepChangesMs', 'readerLagMax'] as const
 
+/** JSON has no Infinity. */
+export const UNLIMITED = Number.MAX_SAFE_INTEGER
+/**
+ * Up to Highwater 0.7 this was the default of `readerLagMax`, and was stored like a program's choice.
+ * So it counts as no limit, unless its entry has `isChosen`.
+ */
+const STORED_DEFAULT_LAG = 10_000_000
+
+export function settingsEntry(settings: Partial<Settings>): Entry {
+  const isChosen = settings.readerLagMax === STORED_DEFAULT_LAG
+  return { type: 'settings', ...settings, ...(isChosen && { isChosen }) }
+}
+
 export class RetentionTable {
-  readonly settings = { keepChangesMs: 0, readerLagMax: 10_000_000 }
+  readonly settings = { keepChangesMs: 0, readerLagMax: UNLIMITED }
   readonly readers = new Map<string, ReaderPosition>()
 
   constructor(entries: readonly Entry[] = []) {
@@ -60,7 +73,7 @@ export class RetentionTable {
       replaces: null,
       ...reader,
     }))
-    return [{ type: 'settings', ...this.settings }, ...readers]
+    return [settingsEntry(this.settings), ...readers]
   }
 
   /** The readers of a log with these ends, sorted by name. */
@@ -78,6 +91,8 @@ export class RetentionTable {
         const value = entry[name]
         if (typeof value === 'number' && value >= 0) this.settings[name] = value
       }
+      if (entry.readerLagMax === STORED_DEFAULT_LAG && !entry.isChosen)
+        this.settings.readerLagMax = UNLIMITED
       return
     }
     const known = this.readers.get(entry.name)

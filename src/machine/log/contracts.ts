@@ -212,7 +212,10 @@ export interface IterateOptions extends ReadOptions {
 }
 
 export interface TailOptions extends ReadOptions {
-  /** Yield only records that survive a power cut, and flush as needed. Default false. */
+  /**
+   * With false, it also yields records that a power cut can still take back. By default it flushes
+   * them first.
+   */
   readonly durable?: boolean
   /** Ends the tail. */
   readonly signal?: AbortSignal

@@ -88,6 +88,12 @@ export interface OpenLogOptions {
    * previous snapshot covers are deleted (`truncate: 'toPrevious'`).
    */
   readonly snapshot?: SnapshotHook
+  /**
+   * Opens although confirmed records are missing or damaged. A state machine then deletes all changes
+   * from this offset on; a plain log keeps every sound record. It has an effect only if it is the
+   * offset that the error CORRUPT names, and not with `readOnly`. Remove it after one opening.
+   */
+  readonly acceptLossFrom?: number | undefined
   /** Receives events for the operator. Without it, errors and warnings go to `process.emitWarning`. */
   readonly onEvent?: (event: LogEvent) => void
   /** Default: the machine's file system, clock and randomness. */

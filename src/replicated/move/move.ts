@@ -2,6 +2,7 @@
  * Moves a log from a directory to a cluster, or back. The README has the steps. Each function may be
  * interrupted anywhere, and called again. All reject with LogError, DiskError or the client's errors.
  */
+import { isMachineLog } from '../log.ts'
 import { assert, randomUuid } from '../../base/index.ts'
 import { checkMayCreateTopics, checkTopicRights } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
@@ -9,7 +10,6 @@ import type { ClusterClient } from '../../client/index.ts'
 import {
   describeMove,
   hasEmbeddedLog,
-  isMachineDirectory,
   openIgnoringMoveMarker,
   readMoveMarker,
   writeMoveMarker,
@@ -121,6 +121,8 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     await stopCommits(storage)
     await beginAt(log, storage.records.start)
     const copied = await copyLog(clusterSide(storage), directorySide(log))
+    // The file of readers, even an empty one, marks the directory as a machine's.
+    if (await isMachineLog(storage)) await log.retention.storage.append([])
     assert(
       storage.header.move?.state === 'left',
       'The cluster has closed a log before its directory opens',
@@ -185,13 +187,10 @@ async function withDirectory<T>(
   { path, io }: MoveOptions,
   work: (log: EmbeddedLog) => Promise<T>,
 ): Promise<T> {
-  // In a cluster nothing would show that a machine lacks changes. A move that has begun must still end.
-  const isMachine = isMachineDirectory(io.disk, path) && readMoveMarker(io.disk, path) === null
-  const log = await openIgnoringMoveMarker(
-    path,
-    { io, batchBytesMax: BATCH_BYTES_MAX },
-    { isMachine },
-  )
+  // In a cluster nothing would show that records are lost. A move that has begun must still end.
+  const ignoresLoss = readMoveMarker(io.disk, path) !== null
+  const options = { io, batchBytesMax: BATCH_BYTES_MAX }
+  const log = await openIgnoringMoveMarker(path, options, { opener: 'command', ignoresLoss })
   try {
     return await work(log)
   } finally {

@@ -111,7 +111,7 @@ test(
   embedded(async ({ open, io }) => {
     const store = await open()
     await store.transact(add('ada', 1))
-    const log = await OpenedReadOnlyLog.open('/log', io, undefined)
+    const log = await OpenedReadOnlyLog.open('/log', io)
     let attempts = 0
     async function newestSnapshot<T>(reader: SnapshotReader<T>) {
       const snapshot = await log.readSnapshot(reader)

@@ -125,7 +125,10 @@ export class SimDiskFile implements DiskFile, Owned {
 
   #syncLater(mark: number, isCommit: boolean, complete: () => void): Promise<void> {
     const run = (): void => (this.#isSyncDropped ? undefined : complete())
-    const fail = (): void => this.#node.image.failSync(mark, this.#gate.volume.prng)
+    // Linux reports a failed write-back to each open descriptor, so a reader's fsync hides no loss
+    // from the writer.
+    const fail = (): void =>
+      this.#isReadOnly ? undefined : this.#node.image.failSync(mark, this.#gate.volume.prng)
     return this.#gate.later('sync', 'sync', this.path, run, { fail, isCommit })
   }
 

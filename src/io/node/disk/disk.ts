@@ -131,7 +131,7 @@ async function listAsync(path: string): Promise<DirectoryEntry[]> {
     const { name } = entry
     if (entry.isSymbolicLink()) {
       const target = await statAsync(join(path, name), 'list')
-      entries.push({ name, kind: target?.kind ?? 'other', isLink: true })
+      entries.push({ name, kind: target?.kind ?? 'other' })
     } else entries.push({ name, kind: kindOf(entry) })
   }
   return entries
@@ -139,7 +139,7 @@ async function listAsync(path: string): Promise<DirectoryEntry[]> {
 
 function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
   if (!entry.isSymbolicLink()) return { name: entry.name, kind: kindOf(entry) }
-  return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other', isLink: true }
+  return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other' }
 }
 
 /** Others are left out. The group keeps what the umask gives. */

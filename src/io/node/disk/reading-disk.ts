@@ -36,7 +36,6 @@ export function fileStatOf(stats: Stats): FileStat {
     sizeBytes: stats.size,
     modifiedMs: stats.mtimeMs,
     device: stats.dev,
-    linkCount: stats.nlink,
   }
 }
 
