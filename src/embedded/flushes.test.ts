@@ -170,7 +170,7 @@ test.for(['/d/log-0', '/d/log-0/00000000000000000000.log'])(
         disk,
         '/d',
         { acceptLossFrom: 0, onEvent() {} },
-        { isMachine: true, ignoresLoss: false },
+        { isMachine: true, ignoresLoss: !path.endsWith('.log') },
       )
       expect([disk.exists(path), unflushed(host.volume, new RegExp(`^name ${path}$`))]).toEqual([
         true,

@@ -17,7 +17,16 @@ import {
   LogError,
 } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
-import { checkOptions, countFailedSnapshot, emitOrWarn, encodeRecords, measureSnapshot, outOfRangeError, toRecordDrafts, withoutIndex } from '../machine/index.ts'
+import {
+  checkOptions,
+  countFailedSnapshot,
+  emitOrWarn,
+  encodeRecords,
+  measureSnapshot,
+  outOfRangeError,
+  toRecordDrafts,
+  withoutIndex,
+} from '../machine/index.ts'
 import type {
   Appended,
   IterateOptions,

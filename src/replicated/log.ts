@@ -2,7 +2,15 @@
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { CoalescingTask, LogError } from '../log/index.ts'
-import { checkOptions, dataOf, disableWriteMethods, keepAll, keepNothing, outOfRangeError, withoutIndex } from '../machine/index.ts'
+import {
+  checkOptions,
+  dataOf,
+  disableWriteMethods,
+  keepAll,
+  keepNothing,
+  outOfRangeError,
+  withoutIndex,
+} from '../machine/index.ts'
 import type { LogRecord, RecordInput, SnapshotData, StateAt } from '../machine/index.ts'
 import type {
   CallOptions,

@@ -48,27 +48,28 @@ function inCluster(world: LogWorld, machine?: string) {
   }
 }
 
-test('a script cannot truncate the changes that a replicated state machine needs',
-    LogWorld.with(1, async (world) => {
-      const place = inCluster(world)
-      const truncate = async (offset: number): Promise<number> => {
-        const log = await world.openLog()
-        try {
-          return await log.truncateBefore(offset)
-        } finally {
-          await log.close()
-        }
+test(
+  'a script cannot truncate the changes that a replicated state machine needs',
+  LogWorld.with(1, async (world) => {
+    const place = inCluster(world)
+    const truncate = async (offset: number): Promise<number> => {
+      const log = await world.openLog()
+      try {
+        return await log.truncateBefore(offset)
+      } finally {
+        await log.close()
       }
-      await run(place, V1, 1, 2)
-      await expectRefusal(truncate(1), 'INVALID', /from offset 0 on.*openStateMachine/)
-      await run(place, V1, 'snapshot', 3)
-      await expectRefusal(truncate(3), 'INVALID', /from offset 2 on/)
-      expect(await truncate(2)).toBe(2)
-      const shop = await place.open(V1)
-      expect(await shop.log.truncateBefore(3)).toBe(3)
-      await shop.close()
-      expect(await run(place, V1)).toEqual({ paid: [1, 2, 3] })
-    }),
+    }
+    await run(place, V1, 1, 2)
+    await expectRefusal(truncate(1), 'INVALID', /from offset 0 on.*openStateMachine/)
+    await run(place, V1, 'snapshot', 3)
+    await expectRefusal(truncate(3), 'INVALID', /from offset 2 on/)
+    expect(await truncate(2)).toBe(2)
+    const shop = await place.open(V1)
+    expect(await shop.log.truncateBefore(3)).toBe(3)
+    await shop.close()
+    expect(await run(place, V1)).toEqual({ paid: [1, 2, 3] })
+  }),
 )
 
 test(

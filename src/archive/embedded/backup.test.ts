@@ -192,6 +192,7 @@ it.each([
   await write('abandoned')
   rmSync(at(...part), { recursive: true })
   renameSync(at('snapshot'), at(...part))
+  await (await openLog(at('log'), { acceptLossFrom: 1, onEvent() {} })).close()
   await write('second')
   const backup = await write('third')
 

@@ -61,11 +61,12 @@ test.each([1, 128])(
 )
 
 test('a store under updates takes at most five times its size, although its segments are large', () => {
-  const { machine, volume, events, open, set, fill, run } = shop()
+  const { machine, volume, events, open, set, run } = shop()
   const { clock } = machine.process('clerk').io
   return run(async () => {
     const store = await open()
-    await fill(store, 32)
+    // A write that is in flight when a snapshot begins would keep one more segment.
+    for (let index = 0; index < 32; index++) await set(store, index).then(() => sleep(clock, 200))
     volume.capacityBytes = 5 * store.stats().sizeBytes + 512 * KIB
     for (let index = 0; index < 200; index++) {
       await set(store, index % 32)

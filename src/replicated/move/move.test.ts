@@ -109,7 +109,7 @@ test(
     expect(await why(moveToCluster(at('/a')))).toContain('has no log')
     expect(await why(moveToDirectory(at('/a')))).toContain('no log of that name')
     for (const path of ['/a', '/b']) await fill(at(path))
-    const open = await openLog('/a', { io: at('/a').io })
+    const open = await openStateMachine('/a', { ...LIST, io: at('/a').io })
     expect(await codeOf(moveToCluster(at('/a')))).toBe('LOCKED')
     await open.close()
 
