@@ -1,6 +1,9 @@
 /** Runs one seed with a store in a directory. */
 import { openStore } from '../../src/embedded/index.ts'
+import { openMachine } from '../../src/embedded/machine/open.ts'
 import { sleep } from '../../src/io/index.ts'
+import { defineBuiltIn } from '../../src/machine/index.ts'
+import { storeEarlierRecord } from '../../src/store/earlier-records.fixture.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { MachineFaults } from '../embedded/faults.ts'
 import { PATH, TROUBLE } from '../embedded/trouble.ts'
@@ -40,6 +43,15 @@ export async function runEmbeddedStore(
     limitDisks: (freeBytes) => void (volume.capacityBytes = volume.usedBytes + freeBytes),
     count: (what) => void (counts[what] = (counts[what] ?? 0) + 1),
   })
+  if (plan.needsMigration) {
+    const options = { io: machine.process('earlier').io, segmentBytes, compression, journalBytes }
+    await world.settle(
+      storeEarlierRecord((rules) => openMachine(defineBuiltIn(PATH, rules), options), {
+        version: 'first',
+      }),
+    )
+    scene.host.count('stores of version 1')
+  }
   const program = new Program(scene, machine)
   program.hasWrongClock = plan.hasWrongClock
 

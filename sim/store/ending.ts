@@ -7,7 +7,7 @@ import type { Program } from './program.ts'
 import type { StoreScene } from './scene.ts'
 import { playStory } from './stories.ts'
 
-const WRITE = { ending: 'write', event: 'last' } as const
+const WRITE = { ending: 'write', filler: 'last' } as const
 
 /** @param cutPower of all disks, which must come back by themselves */
 export async function checkEnding(
@@ -66,8 +66,11 @@ async function checkFullDisks(scene: StoreScene, program: Program, poller: Polle
   world.note('nemesis: the disks are full')
   host.limitDisks(prng.pick([0, 10_000]))
   // It fits the smallest segment, and cannot be compressed.
-  const event = Array.from({ length: 400 }, () => prng.int(0, 2 ** 30).toString(36)).join()
-  await poller.retry('the disks to fill', async () => !(await program.attempt({ ...WRITE, event })))
+  const filler = Array.from({ length: 400 }, () => prng.int(0, 2 ** 30).toString(36)).join()
+  await poller.retry(
+    'the disks to fill',
+    async () => !(await program.attempt({ ...WRITE, filler })),
+  )
   for (const ending of ['look', 'refuse', 'throw'] as const)
     await poller.retry(`'${ending}' on full disks`, () => program.attempt({ ending }))
   if (plan.keepIdsMs === DAY_MS && plan.sizeBytesMax > 2 ** 20)

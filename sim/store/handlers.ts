@@ -29,8 +29,6 @@ const hasSucceeded = (it?: Attempt): boolean => it?.outcome === 'returned' && !i
 export class Handlers implements Holder {
   readonly process: SimProcess
   readonly declared: readonly OutboxName[]
-  /** Set it as soon as the store is open. */
-  store: Store | null = null
   closedMs: number | null = null
   readonly #scene: StoreScene
   readonly #prng: Prng
@@ -46,17 +44,29 @@ export class Handlers implements Holder {
   #orphanCount = 0
   #closingMs = Infinity
   #hasLeftResults = false
+  #store: Store | null = null
+  /** The opening has reported that it cannot store which outboxes need a `done`. */
+  #isDoneInDoubt = false
 
   constructor(scene: StoreScene, process: SimProcess, prng: Prng) {
     this.process = process
     this.#scene = scene
     this.#prng = prng
+    const usual = scene.openingCount++ < scene.plan.openingsWithoutDone ? 'has no done' : 'handles'
     const draw = (): Deploy =>
       scene.deploy ??
-      (prng.chance(0.75) ? 'handles' : prng.pick(['has no done', 'only sends', 'lacks it']))
+      (prng.chance(0.75) ? usual : prng.pick(['has no done', 'only sends', 'lacks it']))
     this.#deploys = { mails: draw(), payouts: draw() }
     this.declared = OUTBOXES.filter((outbox) => this.#deploys[outbox] !== 'lacks it')
     this.#timeoutMs = prng.pick([300, 1_000, 30_000])
+    for (const outbox of this.author.outboxesWithDone) scene.model.messages.mayNeedDone.add(outbox)
+  }
+
+  /** Call it as soon as the store is open. */
+  onOpened(store: Store): void {
+    this.#store = store
+    if (this.#isDoneInDoubt) return
+    for (const it of this.author.outboxesWithDone) this.#scene.model.messages.needDone.add(it)
   }
 
   get author(): Author {
@@ -96,8 +106,10 @@ export class Handlers implements Holder {
     if (!event.startsWith('log.outbox.')) return
     const { host, model, world } = this.#scene
     host.count(`${event} events`)
-    if (text.includes('Its sender has a done')) host.count('messages left to an instance with done')
+    if (text.includes('this outbox needs a done'))
+      host.count('messages left to an instance with done')
     else if (event === 'log.outbox.failed') this.#unreportedCount -= 1
+    this.#isDoneInDoubt ||= text.startsWith('Cannot store that the outboxes')
     if (event === 'log.outbox.orphaned') this.#orphanCount += 1
     if (event === 'log.outbox.unfinished') {
       check(!text.includes('sizeBytesMax'), 'size', `done may exceed the limit: ${text}`)
@@ -119,7 +131,7 @@ export class Handlers implements Holder {
   #optionsOf(outbox: OutboxName) {
     const scene = this.#scene
     if (this.#deploys[outbox] === 'only sends') return {}
-    const done = (tx: Transaction<Tables, string>, result: number, given: OutboxMessage<Note>) =>
+    const done = (tx: Transaction<Tables>, result: number, given: OutboxMessage<Note>) =>
       scene.failing(() => this.#done(tx, result, given))
     return {
       ...(outbox !== 'mails' && { concurrency: this.#concurrencyOf(outbox) }),
@@ -158,7 +170,7 @@ export class Handlers implements Holder {
   #checkTurn(message: Message): void {
     const { model, world, running } = this.#scene
     const { outbox, id } = message
-    const waiting = present(this.store, 'A handler may use the variable that gets the store')
+    const waiting = present(this.#store, 'A handler may use the variable that gets the store')
       .read((view) => model.messages.found(view, [outbox], model.read(view, 0).waiting))
       .filter((it) => it.outbox === outbox)
     check(waiting.includes(message), 'handled again', `${id} no longer waits`)
@@ -205,7 +217,8 @@ export class Handlers implements Holder {
     attempt.outcome = throws ? 'thrown' : 'returned'
     if (signal.aborted) scene.host.count('handlers that ended after their signal')
     else if (throws) this.#unreportedCount += 1
-    else if (this.#deploys[message.outbox] === 'has no done') message.isHandledWithoutDone = true
+    else if (this.#deploys[message.outbox] === 'has no done')
+      message.isHandledWithoutDone ||= !scene.model.messages.needDone.has(message.outbox)
     if (throws) throw new Error('The receiver is down')
     scene.host.count('handled messages')
     return this.#returned.push(attempt) - 1
@@ -231,7 +244,7 @@ export class Handlers implements Holder {
 
   #hasStoreFailed(): boolean {
     try {
-      this.store?.stats()
+      this.#store?.stats()
       return false
     } catch (error) {
       if (error instanceof LogError) return true
@@ -239,7 +252,7 @@ export class Handlers implements Holder {
     }
   }
 
-  #done(tx: Transaction<Tables, string>, index: number, { id }: OutboxMessage<Note>): void {
+  #done(tx: Transaction<Tables>, index: number, { id }: OutboxMessage<Note>): void {
     const scene = this.#scene
     const prng = this.#prng
     const result = present(this.#returned[index], 'done gets what a handler has returned')

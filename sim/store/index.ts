@@ -2,7 +2,7 @@ import { describeCluster } from '../cluster/profile.ts'
 import { describeEmbedded } from '../embedded/profile.ts'
 import type { Simulation } from '../seeds.ts'
 import { runEmbeddedStore } from './embedded-run.ts'
-import { ALWAYS_KAFKA, drawEmbeddedStore, drawReplicatedStore } from './profile.ts'
+import { drawEmbeddedStore, drawReplicatedStore } from './profile.ts'
 import type { EmbeddedStoreProfile, ReplicatedStoreProfile } from './profile.ts'
 import { ReplicatedStoreScenario } from './replicated-run.ts'
 
@@ -19,7 +19,7 @@ export const replicatedStore: Simulation<ReplicatedStoreProfile> = {
   name: 'replicated-store',
   draw: drawReplicatedStore,
   describe: (profile) =>
-    `${JSON.stringify({ ...profile.store, ...profile.format })} timeoutMs=${profile.log.timeoutMs} ${describeCluster(profile)}`,
+    `${JSON.stringify({ ...profile.store, kafkaFrom: profile.kafkaFrom })} timeoutMs=${profile.log.timeoutMs} ${describeCluster(profile)}`,
   run: (profile, { trace }) => new ReplicatedStoreScenario(profile, trace).run(),
 }
 
@@ -27,5 +27,5 @@ export const replicatedStore: Simulation<ReplicatedStoreProfile> = {
 export const storeOnKafka: Simulation<ReplicatedStoreProfile> = {
   ...replicatedStore,
   name: 'store-on-kafka',
-  draw: (seed, bounds) => ({ ...drawReplicatedStore(seed, bounds), format: ALWAYS_KAFKA }),
+  draw: (seed, bounds) => ({ ...drawReplicatedStore(seed, bounds), kafkaFrom: 0 }),
 }

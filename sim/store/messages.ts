@@ -21,7 +21,7 @@ export interface Message {
   readonly value: Note
   /** Its sender has a `done` for this outbox. */
   readonly needsDone: boolean
-  /** A handler has returned for it in a program that has no `done`. */
+  /** A handler has returned for it in a program that has no `done`, before any with one had opened. */
   isHandledWithoutDone?: boolean
   /** When a program was first told that it no longer waits. */
   goneMs?: number
@@ -48,6 +48,9 @@ export function checkNoneIsBack(messages: readonly Message[], sinceMs: number): 
 }
 
 export class Messages {
+  /** The outboxes that a program with a `done` has begun to open, and those that one has opened. */
+  readonly mayNeedDone = new Set<OutboxName>()
+  readonly needDone = new Set<OutboxName>()
   readonly #discards = new Map<string, Discards>()
   readonly #idsBySource = new Map<string, string>()
   readonly #ids = new Set<string>()

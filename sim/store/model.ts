@@ -44,7 +44,6 @@ export interface Run extends State {
   readonly atMs: number
   readonly ending: 'write' | 'look' | 'refuse' | 'throw' | 'INVALID' | 'TOO_LARGE'
   readonly writes: ReadonlyMap<string, Value | undefined>
-  readonly events: readonly string[]
   /** The outboxes of its program. */
   readonly declared: readonly OutboxName[]
   /** The messages that waited when it began. */
@@ -63,6 +62,8 @@ const EMPTY: State = {
 /** As the documentation of `sizeBytesMax` counts. */
 const ROW_BYTES = 64
 const ID_BYTES = 45
+/** Of the row which says that an outbox needs a `done`. */
+const DONE_ROW_BYTES_MAX = ROW_BYTES + 'payouts'.length + 'true'.length
 /** An erasure frees these of an id, with its answer. */
 const REQUEST_BYTES = 23
 
@@ -98,6 +99,7 @@ export class Model {
   /** By depth. */
   readonly #durable: State[] = [EMPTY]
   readonly #depthsByPosition = new Map<string, number>()
+  #donePositionCount = 0
   /** The runs that are known to have decided their calls. */
   readonly #decisions = new Set<Run>()
 
@@ -150,15 +152,13 @@ export class Model {
     check(!run || run.ending === 'write', 'discarded writes', `${head} ended with ${run?.ending}`)
     const rows = view.list('rows')
     checkEqual('rows', rows, listOf((run ?? EMPTY).rows))
-    const isFrozen = rows.every(
-      ({ value }) => Object.isFrozen(value) && Object.isFrozen(value.parts),
-    )
-    check(isFrozen, 'rows', 'a value can be changed')
     return run ?? EMPTY
   }
 
   read(view: StoreView<Tables>, depthMin: number): State {
     const state = this.stateOf(view)
+    // No later read may show this.
+    for (const { value } of view.list('rows')) Object.assign(value, { parts: [] })
     this.seen(state, depthMin)
     this.positioned(state.depth, view.position)
     return state
@@ -179,11 +179,11 @@ export class Model {
       sizeBytes - sizeOf(state, waiting) - idCount * ID_BYTES
     const isPossible =
       answerBytes(sure) >= (this.mayLackAnswers ? -REQUEST_BYTES * idCount : 0) &&
-      answerBytes(found) <= 20 * idCount
+      answerBytes(found) <= 20 * idCount + DONE_ROW_BYTES_MAX * this.messages.mayNeedDone.size
     check(isPossible, 'size', `${answerBytes(found)} bytes are left for ${idCount} answers`)
   }
 
-  /** A durable state has one position, and one more for each message that vanishes from it. */
+  /** A durable state has one position, and one more for each message that vanishes from it. Each outbox adds one, once, when it gets a `done`. */
   positioned(depth: number, position: string): void {
     const depths = this.#depthsByPosition
     const known = depths.get(position)
@@ -191,7 +191,9 @@ export class Model {
       return check(known === depth, 'position', `two transactions have ${position}`)
     const waiting = this.#durable[depth]?.waiting ?? []
     const otherCount = [...depths.values()].filter((it) => it === depth).length
-    const isPossible = otherCount <= waiting.length - this.#lasting(waiting).length
+    const isPossible =
+      otherCount <= waiting.length - this.#lasting(waiting).length ||
+      ++this.#donePositionCount <= this.messages.mayNeedDone.size
     check(isPossible, 'position', `transaction ${depth} has ${position}, and another one`)
     depths.set(position, depth)
   }

@@ -32,25 +32,20 @@ export interface StorePlan {
   /** Of the outbox whose order does not matter. */
   readonly concurrency: number
   readonly story: Story | null
+  /** So many openings come before the first with a `done`. */
+  readonly openingsWithoutDone: number
+  /** The store is there before the programs, in version 1 of its format. */
+  readonly needsMigration: boolean
 }
 
 export interface EmbeddedStoreProfile extends EmbeddedProfile {
   readonly store: StorePlan
 }
 
-/** Both are shares of the time for faults. Null is never. */
-export interface FormatPlan {
-  /** From when on the programs do as if the brokers lacked conditional appends. */
-  readonly kafkaFrom: number | null
-  /** When a program calls `upgrade`. */
-  readonly upgradeAt: number | null
-}
-
-export const ALWAYS_KAFKA: FormatPlan = { kafkaFrom: 0, upgradeAt: null }
-
 export interface ReplicatedStoreProfile extends ReplicatedProfile {
   readonly store: StorePlan
-  readonly format: FormatPlan
+  /** From which share of the time for faults on the brokers seem to lack conditional appends. Null is never. */
+  readonly kafkaFrom: number | null
 }
 
 /** @param gapMs the mean time between two calls of a program */
@@ -69,6 +64,8 @@ function drawPlan(seed: number, gapMs: number, stories: readonly (Story | null)[
     sharesProjection: prng.chance(0.4),
     sendChance: prng.pick([0, 0.1, 0.2, 0.3, 0.4]),
     concurrency: prng.pick([2, 3, 50]),
+    openingsWithoutDone: prng.pick([0, 0, 3, 6]),
+    needsMigration: prng.chance(0.3),
   }
   // A full store would refuse the story's messages.
   return { ...plan, story: plan.sizeBytesMax > 2 ** 20 ? prng.pick(stories) : null }
@@ -82,13 +79,11 @@ export function drawEmbeddedStore(seed: number, bounds: ProfileBounds = {}): Emb
   return { ...log, machine: null, faultGapMs: [fromMs, 5 * toMs], store }
 }
 
-function drawFormat(seed: number): FormatPlan {
-  const prng = new World({ seed }).prng('store format')
-  const share = (): number => prng.int(1, 9) / 10
+function drawKafkaFrom(seed: number): number | null {
+  const prng = new World({ seed }).prng('store brokers')
   const dice = prng.float()
-  if (dice < 0.5) return { kafkaFrom: null, upgradeAt: null }
-  if (dice < 0.65) return ALWAYS_KAFKA
-  return { kafkaFrom: dice < 0.75 ? null : share(), upgradeAt: share() }
+  if (dice < 0.6) return null
+  return dice < 0.7 ? 0 : prng.int(1, 9) / 10
 }
 
 export function drawReplicatedStore(
@@ -105,6 +100,6 @@ export function drawReplicatedStore(
     })),
     log: { ...profile.log, mode: 'shared', ...(store.fillsDisks && { timeoutMs: TIMEOUT_MS }) },
     store,
-    format: drawFormat(seed),
+    kafkaFrom: drawKafkaFrom(seed),
   }
 }

@@ -121,7 +121,7 @@ export class Program {
       snapshotBytes,
       onEvent: (event) => this.#checkEvent(event, handlers),
     })
-    handlers.store = store
+    handlers.onOpened(store)
     const opening = { store, handlers, depth, shallClose: false, isResting: false }
     try {
       this.#note('has opened the store')

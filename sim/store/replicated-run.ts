@@ -1,6 +1,7 @@
 /** Runs one seed in which several programs share a store in a cluster. */
-import { LogError } from '../../src/embedded/index.ts'
-import { openReplicatedStore } from '../../src/replicated/index.ts'
+import type { LogError } from '../../src/embedded/index.ts'
+import { openReplicatedStore, ReplicatedMachine } from '../../src/replicated/index.ts'
+import { storeEarlierRecord } from '../../src/store/earlier-records.fixture.ts'
 import { strikeLeader } from '../cluster/leader-faults.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { ClusterScene } from '../cluster/scene.ts'
@@ -11,7 +12,6 @@ import { clientOn } from '../replicated/clients.ts'
 import { cutOffWithLeader, strikeProgram } from '../replicated/mishaps.ts'
 import { TICK_MS } from '../replicated/profile.ts'
 import { LOG_NAME } from '../replicated/program.ts'
-import { check } from './checks.ts'
 import { checkEnding } from './ending.ts'
 import type { ReplicatedStoreProfile } from './profile.ts'
 import { Program } from './program.ts'
@@ -25,7 +25,6 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
   readonly #programs: Program[] = []
   /** Its mode changes when the cluster becomes Apache Kafka. */
   readonly #log = { ...this.profile.log }
-  #isUpgradeDue = this.profile.format.upgradeAt !== null
   readonly #store = new StoreScene(this.world, this.profile.store, {
     isShared: true,
     open: (process, settings) =>
@@ -54,7 +53,15 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
   }
 
   protected async runWorkload(): Promise<void> {
-    if (this.profile.format.kafkaFrom === 0) this.#log.mode = 'kafka'
+    if (this.profile.store.needsMigration) {
+      const client = clientOn(this.world.machine('earlier').process('app'), this.profile)
+      await storeEarlierRecord(
+        (rules) => ReplicatedMachine.openBuiltIn(client, LOG_NAME, {}, rules),
+        { version: 'first' },
+      )
+      this.scene.count('stores of version 1')
+    }
+    if (this.profile.kafkaFrom === 0) this.#log.mode = 'kafka'
     for (let index = 0; index < this.profile.log.programs; index++) {
       const shared = this.profile.store.sharesProjection ? this.#programs[0]?.projection : undefined
       const program = new Program(this.#store, this.world.machine(`app${index}`), shared)
@@ -66,11 +73,14 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
   protected async injectFaults(): Promise<void> {
     const { cluster, nemesis, profile, world } = this
     const prng = this.#prng
-    // In the other seeds, faults also strike while the store is created.
-    if (prng.chance(0.8))
+    // In the other seeds, faults also strike while the store is created or migrated.
+    if (prng.chance(profile.store.needsMigration ? 0.3 : 0.8))
       await this.poller.until('the first transaction', () => this.#store.model.depth > 0)
     const endMs = world.nowMs + profile.operations * TICK_MS
-    this.#changeFormatWithin(endMs - world.nowMs)
+    if (profile.kafkaFrom) {
+      const waitMs = Math.ceil(profile.kafkaFrom * (endMs - world.nowMs))
+      world.schedule(waitMs, 'nemesis: Apache Kafka', () => void (this.#log.mode = 'kafka'))
+    }
     for (let faults = 0; faults < profile.faults && world.nowMs < endMs; faults++) {
       await this.sleep(nemesis.gapMs())
       const dice = prng.float()
@@ -90,43 +100,12 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
   }
 
   protected async check(): Promise<void> {
-    await this.poller.until('the upgrade', () => !this.#isUpgradeDue)
     await checkEnding(this.#store, this.#programs, this.poller, () => this.cluster.powerCut())
     this.cluster.kill()
   }
 
   #explains(error: LogError): boolean {
-    const { kafkaFrom, upgradeAt } = this.profile.format
-    if (error.message.includes('Call upgrade()')) return kafkaFrom !== null && upgradeAt !== null
     return ['UNAVAILABLE', 'SNAPSHOT_FAILED'].includes(error.code) || isRefusedByFault(error)
-  }
-
-  #changeFormatWithin(spanMs: number): void {
-    const { kafkaFrom, upgradeAt } = this.profile.format
-    const becomeKafka = (): void => void (this.#log.mode = 'kafka')
-    if (kafkaFrom)
-      this.world.schedule(Math.ceil(kafkaFrom * spanMs), 'nemesis: Apache Kafka', becomeKafka)
-    if (upgradeAt !== null) this.spawn(this.#upgradeAfter(Math.ceil(upgradeAt * spanMs)))
-  }
-
-  /** A program may die in its call, so others call too until one has an answer. */
-  async #upgradeAfter(waitMs: number): Promise<void> {
-    const prng = this.world.prng('store upgrade')
-    const upgrade = async (): Promise<void> => {
-      const { store } = prng.pick(this.#programs)
-      if (store === undefined) return
-      try {
-        await store.upgrade()
-        if (this.#isUpgradeDue) this.scene.count('upgrades')
-        this.#isUpgradeDue = false
-      } catch (error) {
-        const isExplained =
-          error instanceof LogError && (error.code === 'CLOSED' || this.#explains(error))
-        check(isExplained, 'error', `upgrade: ${String(error)}`)
-      }
-    }
-    for (await this.sleep(waitMs); this.#isUpgradeDue; await this.sleep(prng.int(1, 1_000)))
-      this.spawn(upgrade())
   }
 
   /** The client's next request may reach an instance that has not heard of this transaction. */

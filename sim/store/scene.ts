@@ -7,8 +7,8 @@ import { Model } from './model.ts'
 import type { StorePlan } from './profile.ts'
 import type { Tables } from './tables.ts'
 
-export type Store = AnyStore<Tables, string> & { readonly log: { readonly start: number } }
-export type Settings = StoreSettings<Tables, string> & { onEvent: (event: LogEvent) => void }
+export type Store = AnyStore<Tables> & { readonly log: { readonly start: number } }
+export type Settings = StoreSettings<Tables> & { onEvent: (event: LogEvent) => void }
 
 /** How a program declares an outbox. */
 export type Deploy = 'handles' | 'has no done' | 'only sends' | 'lacks it'
@@ -60,8 +60,7 @@ export class StoreScene {
   idCount = 0
   /** How many transactions the declared subscriber has handled, in any instance. */
   handledDepth = 0
-  /** The id of each event, by what it must depend on. */
-  readonly eventIds = new Map<string, string>()
+  openingCount = 0
   /** The handlers of outboxes that may still run, in any instance. */
   readonly running = new Set<Attempt>()
   overdueCount = 0

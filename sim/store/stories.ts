@@ -23,7 +23,7 @@ export async function playStory(
   const outbox = prng.pick(OUTBOXES)
   const send = (): Promise<void> =>
     poller.retry('a transaction that sends', () =>
-      sender.attempt({ ending: 'write', event: story, sends: [outbox, outbox, outbox] }),
+      sender.attempt({ ending: 'write', filler: story, sends: [outbox, outbox, outbox] }),
     )
   scene.world.note(`nemesis: ${story} in ${outbox}`)
   if (story === 'forget') await forgetHandler(scene, sender, poller, send)

@@ -9,12 +9,12 @@ import type { Run } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'
 import type { Tables } from './tables.ts'
 
-/** True for a transaction that has only deleted a message. Subscribers get it for its position. */
-function isEmpty({ writes, events }: StoredTransaction<Tables, string>): boolean {
-  return writes.length + events.length === 0
+/** True for a transaction that has only changed an outbox. Subscribers get it for its position. */
+function isEmpty({ writes }: StoredTransaction<Tables>): boolean {
+  return writes.length === 0
 }
 
-function runOf({ model, eventIds }: StoreScene, stored: StoredTransaction<Tables, string>): Run {
+function runOf({ model }: StoreScene, stored: StoredTransaction<Tables>): Run {
   const run = model.run(stored.writes.find(({ table }) => table === 'meta')?.value)
   check(run.ending === 'write', 'discarded writes', `${run.number} ended with ${run.ending}`)
   model.seen(run)
@@ -32,18 +32,6 @@ function runOf({ model, eventIds }: StoreScene, stored: StoredTransaction<Tables
     changesOf(rows.map(({ key, value }) => [key, value])),
     changesOf([...run.writes]),
   )
-  checkEqual(
-    'delivery',
-    stored.events.map(({ value }) => value),
-    run.events,
-  )
-
-  for (const [index, { id }] of stored.events.entries()) {
-    const source = `${run.call.id ?? run.number} ${run.call.request} ${index}`
-    if (eventIds.has(source)) checkEqual('event id', id, eventIds.get(source))
-    else check(![...eventIds.values()].includes(id), 'event id', `${source} has that of another`)
-    eventIds.set(source, id)
-  }
   return run
 }
 
@@ -64,7 +52,7 @@ export function declaredSubscriber(
   clock: Clock,
   prng: Prng,
   mayJump: boolean,
-): Subscriber<Tables, string> {
+): Subscriber<Tables> {
   let nextDepth: number | undefined
   let isRunning = false
   return async (stored) => {
@@ -111,7 +99,7 @@ export class Projection {
   async follow(store: Store, clock: Clock): Promise<void> {
     const { plan, model, host } = this.#scene
     const isAsked = plan.sharesProjection || this.#prng.chance(0.5)
-    const apply: Subscriber<Tables, string> = async (stored, { signal }) => {
+    const apply: Subscriber<Tables> = async (stored, { signal }) => {
       await maybeFail(this.#scene, clock, this.#prng)
       signal.throwIfAborted()
       this.#scene.failing(() => this.#apply(stored))
@@ -138,7 +126,7 @@ export class Projection {
     }
   }
 
-  #apply(stored: StoredTransaction<Tables, string>): void {
+  #apply(stored: StoredTransaction<Tables>): void {
     const scene = this.#scene
     const depth = isEmpty(stored) ? this.depth : runOf(scene, stored).depth
     if (scene.plan.sharesProjection && depth <= this.depth && stored.previous !== this.#position)

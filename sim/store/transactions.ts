@@ -35,9 +35,9 @@ export interface Order {
   readonly signal?: AbortSignal
   /** Default: any. */
   readonly ending?: Run['ending']
-  /** It emits only this, and only deletes rows. So it needs room on the disk, but none in the store. */
-  readonly event?: string
-  /** With `event`: the outboxes to which it sends all the same. */
+  /** It only deletes rows, and this key, which has none. So it needs room on the disk, but none in the store. */
+  readonly filler?: string
+  /** With `filler`: the outboxes to which it sends all the same. */
   readonly sends?: readonly OutboxName[]
 }
 
@@ -92,7 +92,7 @@ export async function transact(
 /** The function of a transaction, and of `done`. */
 export function work(
   scene: StoreScene,
-  tx: Transaction<Tables, string>,
+  tx: Transaction<Tables>,
   { prng, outboxes: declared, outboxesWithDone }: Author,
   call: Call,
   order: Order,
@@ -104,13 +104,12 @@ export function work(
   const ending = order.ending ?? drawEnding(prng)
   const rows = new Map(base.rows)
   const writes = new Map<string, Value | undefined>()
-  const events: string[] = []
   const boxes: Boxes = {
     waiting: found.filter((it) => it !== call.finishes),
     sequences: new Map(base.sequences),
     sent: [],
   }
-  const draft = { call, base, atMs: world.nowMs, ending, rows, writes, events, declared, found }
+  const draft = { call, base, atMs: world.nowMs, ending, rows, writes, declared, found }
   const run = model.add({ ...draft, ...boxes })
   const { number } = run
   world.note(`program: ${number} with ${call.id} follows ${base.number}: ${ending}`)
@@ -119,11 +118,12 @@ export function work(
   tx.set('meta', 'head', number)
   for (let left = prng.int(0, 4); left > 0; left--) {
     const key = prng.pick(KEYS)
-    if (order.event === undefined && prng.chance(0.7)) {
+    if (order.filler === undefined && prng.chance(0.7)) {
       const parts = [`${number} "\n`, '.'.repeat(prng.pick([0, 20, 700]))]
       rows.set(key, { parts: [...parts] })
-      tx.set('rows', key, { parts })
-      parts.push('changed after set')
+      const copy = prng.chance(0.5) ? tx.get('rows', key) : undefined
+      tx.set('rows', key, Object.assign(copy ?? {}, { parts }))
+      if (copy === undefined) parts.push('changed after set')
     } else {
       rows.delete(key)
       tx.delete('rows', key)
@@ -131,19 +131,21 @@ export function work(
     writes.set(key, rows.get(key))
     checkRanges(tx, rows, prng)
   }
-  if (order.event !== undefined) events.push(order.event)
-  else while (prng.chance(0.4)) events.push(`event ${events.length} of ${number}`)
-  for (const event of events) tx.emit(event)
+  if (order.filler !== undefined) tx.delete('meta', order.filler)
   const sendTo = (outbox: OutboxName): void =>
     send(scene, tx, run, boxes, outbox, outboxesWithDone.includes(outbox))
   for (const outbox of order.sends ?? []) sendTo(outbox)
-  while (order.event === undefined && declared.length > 0 && prng.chance(plan.sendChance))
+  while (order.filler === undefined && declared.length > 0 && prng.chance(plan.sendChance))
     sendTo(prng.pick(declared))
 
   if (ending === 'refuse') tx.refuse(String(number))
   if (ending === 'throw') throw THROWN
-  if (ending === 'TOO_LARGE') tx.emit('.'.repeat(2 ** 20))
-  return { run: ending === 'INVALID' ? NaN : number }
+  if (ending === 'TOO_LARGE') tx.delete('meta', '.'.repeat(2 ** 20))
+  if (ending !== 'INVALID') return { run: number }
+  const unset = prng.chance(0.5) ? tx.list('rows', { limit: 1 })[0] : undefined
+  if (unset === undefined) return { run: NaN }
+  Object.assign(unset.value, { parts: ['changed without set'] })
+  return { run: number }
 }
 
 /** What a run changes in the outboxes. */
@@ -162,7 +164,7 @@ function checkFinished(message: Message, found: readonly Message[]): void {
 
 function send(
   { model }: StoreScene,
-  tx: Transaction<Tables, string>,
+  tx: Transaction<Tables>,
   { number, call }: Run,
   { waiting, sequences, sent }: Boxes,
   outbox: OutboxName,

@@ -1,14 +1,8 @@
 /** `openStore` of the embedded log. */
 import { META_PROPERTIES } from '../log/index.ts'
-import { defineBuiltIn, instrumentCommits } from '../machine/index.ts'
+import { checkOptions, defineBuiltIn, instrumentCommits, TUNING_OPTIONS } from '../machine/index.ts'
 import type { BuiltInMachine, Log, OpenLogOptions, OptionNames } from '../machine/index.ts'
-import {
-  missingStore,
-  OpenedStore,
-  refuseUnknown,
-  settingsOf,
-  STORE_OPTIONS,
-} from '../store/index.ts'
+import { missingStore, OpenedStore, settingsOf, STORE_OPTIONS } from '../store/index.ts'
 import type { AnyStore, ReadableStore, StoreSettings } from '../store/index.ts'
 import { hasEmbeddedLog } from './directory/internals.ts'
 import { OpenedLog } from './log.ts'
@@ -70,7 +64,11 @@ export function openStore<Tables = Record<string, unknown>, Event = unknown>(
 ): Promise<ReadableStore<Tables, Event>>
 export async function openStore(path: string, options: object): Promise<object> {
   const settings = settingsOf(path, options)
-  refuseUnknown(`open ${settings.label}`, options, { ...STORE_OPTIONS, ...LOG_OPTIONS })
+  checkOptions(`open ${settings.label}`, options, {
+    ...STORE_OPTIONS,
+    ...LOG_OPTIONS,
+    ...TUNING_OPTIONS,
+  })
   const ofLog: OpenLogOptions = Object.fromEntries(
     Object.entries(options).filter(([name]) => name in LOG_OPTIONS),
   )

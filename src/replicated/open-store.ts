@@ -39,6 +39,10 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
   options: Omit<StoreOptions<Tables, Event>, keyof ConnectionOptions>,
 ): Promise<Store<Tables, Event> & { readonly log: ReplicatedLog }> {
   const settings = settingsOf(`'${name}'`, options)
+  if (Reflect.get(options, 'exclusive')) {
+    const message = `Cannot open ${settings.label}: it has no option 'exclusive'. All its instances may write`
+    throw new LogError('INVALID', message)
+  }
   const { timeoutMs = TIMEOUT_MS, compression, onEvent, signal } = options
   const open = async (rules: BuiltInMachine) => {
     const all = { timeoutMs, compression, onEvent, signal }

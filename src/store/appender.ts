@@ -1,10 +1,10 @@
 /**
  * Stores a record so that it counts only on the state on which it was decided, and waits for this
- * instance's turn. `revisions.ts` has the two versions of that rule, and `contention.ts` the line.
+ * instance's turn. `revisions.ts` has that rule, and `contention.ts` the line.
  */
-import { assert, manualPage } from '../base/index.ts'
+import { assert } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
-import { asNotStored } from '../machine/index.ts'
+import { asNotStored, ofCommit } from '../machine/index.ts'
 import type { Attempt, Contention } from './contention.ts'
 import { hasCode } from './errors.ts'
 import { STORE_VERSIONS } from './format.ts'
@@ -15,6 +15,8 @@ import type { StoreContext } from './host.ts'
 const PATIENCE_MS = { min: 200, max: 2000 }
 /** That wait also grows by the duration of this many commits, because a turn takes a few. */
 const PATIENCE_COMMITS = 5
+/** After a leader could not check `ifEnd`, records go without it for so long. */
+const UNCONDITIONAL_MS = 60_000
 
 type Decided = Omit<StoreRecord, 'writer'>
 
@@ -26,6 +28,7 @@ export class Appender {
   #serial = 0
   #commitMs = 0
   #isPassing = false
+  #unconditionalUntilMs = -Infinity
 
   constructor(context: StoreContext, { line, attempts }: Contention) {
     this.#context = context
@@ -42,20 +45,18 @@ export class Appender {
     const { machine, io } = this.#context
     for (let lostAt = -1; ;) {
       try {
+        if (machine.version === STORE_VERSIONS.first) await this.#migrate()
         if (lostAt >= 0 || this.#line.length > 0) await this.#awaitTurn(lostAt)
         if (machine.state.revision !== revision) return false
       } catch (error) {
         throw notStored(error)
       }
-      const { appliedEnd, version } = machine
+      const { appliedEnd } = machine
       const startMs = io.clock.monotonicMs()
       // If others wait, this record also puts its writer back in line. A separate record for that
       // would take the offset at which the next in line expects to write.
       const record = this.#line.length > 1 ? { rejoins: true as const, ...decided } : decided
-      const counts = await (version === STORE_VERSIONS.first
-        ? this.#appendAtEnd(record, appliedEnd)
-        : this.#appendAnywhere(record, revision))
-      if (counts) {
+      if (await this.#attempt(record, revision, appliedEnd)) {
         this.#commitMs = io.clock.monotonicMs() - startMs
         return true
       }
@@ -63,43 +64,34 @@ export class Appender {
     }
   }
 
-  /** Version 1. Resolves with false if the record is never stored. */
-  async #appendAtEnd(decided: Decided, ifEnd: number): Promise<boolean> {
-    const { machine, settings } = this.#context
+  /** The opening has tried it too, but goes on where nothing can be written. */
+  async #migrate(): Promise<void> {
+    const { machine, isShared } = this.#context
     try {
-      await machine.commit({ writer: this.#writer, ...decided }, { ifEnd })
-      return true
+      await machine.upgrade()
     } catch (error) {
-      // This instance has passed over it by a snapshot. But it is stored, and so it counts.
-      if (hasCode(error, 'OUT_OF_RANGE') && error.mayBeStored && machine.appliedEnd > ifEnd)
-        return true
-      if (hasCode(error, 'UNSUITABLE')) {
-        if (error.mayBeStored) throw needsUpgrade(settings.label, error)
-        // Another instance may just have upgraded it.
-        await machine.sync().catch((cause: unknown) => Promise.reject(notStored(cause)))
-        if (machine.version === STORE_VERSIONS.first) throw needsUpgrade(settings.label, error)
-        return false
-      }
-      if (!hasCode(error, 'CONFLICT')) throw error
-      assert(!error.mayBeStored, 'A transaction runs again only if it is never stored')
-      return false
+      if (isShared || !hasCode(error, 'NO_SPACE')) throw error
+      // Even a snapshot that does not fit makes room for deletions.
+      await machine.snapshot().catch(notStored)
+      await machine.upgrade()
     }
   }
 
   /**
-   * Version 2. Resolves with false if another record has counted on that revision.
+   * Resolves with false if the record never counts.
    *
    * The commit's own outcome does not decide. It may fail although the record counts, and it may name
    * the second of two copies, which has lost against the first.
    */
-  async #appendAnywhere(decided: Decided, revision: number): Promise<boolean> {
+  async #attempt(decided: Decided, revision: number, ifEnd: number): Promise<boolean> {
     const { machine, settings } = this.#context
     const [writer, serial] = [this.#writer, this.#serial++]
     const attempt: Attempt = { revision, winner: null }
     let failure: LogError | null = null
+    let isHidden = false
     this.#attempts.add(attempt)
     try {
-      await machine.commit({ writer, serial, revision, ...decided })
+      isHidden = await this.#commit({ writer, serial, revision, ...decided }, ifEnd)
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       failure = error
@@ -108,9 +100,40 @@ export class Appender {
     }
     const { winner } = attempt
     if (winner !== null) return winner.writer === writer && winner.serial === serial
+    if (isHidden && machine.appliedEnd > ifEnd) return true
+    if (failure?.code === 'CONFLICT') return false
     if (failure !== null && failure.code !== 'OUT_OF_RANGE') throw failure
     const message = `Cannot tell whether the transaction counts in ${settings.label}: this instance has fallen behind, and has loaded a snapshot in place of its record. Repeat it with its id`
     throw new LogError('UNAVAILABLE', message, failure ?? undefined, true)
+  }
+
+  /**
+   * The revision alone decides whether a record counts. But one that loses would still lie in the log,
+   * and could bring back the bytes of an erased row. So it has `ifEnd` too, unless the leader is Apache
+   * Kafka, which cannot check that and cannot erase.
+   *
+   * Resolves with true if it is stored at `ifEnd`, and a snapshot has hidden it from this instance.
+   */
+  async #commit(record: StoreRecord, ifEnd: number): Promise<boolean> {
+    const { machine, io } = this.#context
+    let mayBeStored = false
+    if (io.clock.monotonicMs() >= this.#unconditionalUntilMs) {
+      try {
+        await machine.commit(record, { ifEnd })
+        return false
+      } catch (error) {
+        if (hasCode(error, 'OUT_OF_RANGE') && error.mayBeStored) return true
+        if (hasCode(error, 'CONFLICT'))
+          assert(!error.mayBeStored, 'A transaction runs again only if it is never stored')
+        if (!hasCode(error, 'UNSUITABLE')) throw error
+        this.#unconditionalUntilMs = io.clock.monotonicMs() + UNCONDITIONAL_MS
+        mayBeStored = error.mayBeStored
+      }
+    }
+    await machine.commit(record).catch((error: unknown) => {
+      throw mayBeStored && error instanceof LogError ? ofCommit(error, true) : error
+    })
+    return false
   }
 
   /** Gives up this instance's turn when it comes, if it has nothing to store then. */
@@ -166,9 +189,4 @@ export class Appender {
 export function notStored(error: unknown): LogError {
   if (!(error instanceof LogError)) throw error
   return asNotStored(error)
-}
-
-function needsUpgrade(label: string, cause: LogError): LogError {
-  const message = `Cannot write to ${label}: its leader is Apache Kafka, which needs version 2 of the store's format. Call upgrade() on the store once. Highwater 0.6 cannot open it after that. See ${manualPage('docs/guides/store.md', 'On Apache Kafka')}`
-  return new LogError('UNSUITABLE', message, cause, cause.mayBeStored)
 }

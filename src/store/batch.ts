@@ -7,7 +7,6 @@ import type { StoreContext } from './host.ts'
 import type { StoreState } from './state.ts'
 import { Run } from './transaction.ts'
 import type { Request, RunContext } from './transaction.ts'
-import { valueOf } from './values.ts'
 
 /** A full store accepts a deletion even if its id and its answer take this much more than it frees. */
 const DELETION_GROWTH_BYTES_MAX = 1024
@@ -37,30 +36,23 @@ export class Batch implements RunContext {
   readonly position: string
   readonly transactions: Effects[] = []
   sizeBytes = 0
-  hasRefusedEmit = false
-  hasSetOption = false
-  readonly #hasSubscribers: boolean
+  /** Those whose `tx` was used after their function had returned, so that their writes are not whole. */
+  readonly unfinished = new Set<Request>()
   readonly #answers = new Map<string, string>()
   #growthBytes = 0
 
   /** Call {@link decide} only in this turn of the event loop, because the state may change afterwards. */
-  constructor({ machine, settings, io }: StoreContext, hasSubscribers: boolean) {
+  constructor({ machine, settings, io }: StoreContext) {
     const { state } = machine
     this.state = state
     this.settings = settings
     this.io = io
     this.revision = state.revision
     this.position = state.position
-    this.#hasSubscribers = hasSubscribers
   }
 
-  mayEmit(): boolean {
-    this.hasRefusedEmit = !this.#hasSubscribers
-    return this.#hasSubscribers
-  }
-
-  onSetOption(): void {
-    this.hasSetOption = true
+  onLateUse(request: Request): void {
+    this.unfinished.add(request)
   }
 
   /** @param veto if given, a transaction that would store something fails with it */
@@ -74,8 +66,8 @@ export class Batch implements RunContext {
     const run = new Run(this)
     try {
       run.execute(request)
-      const { refusal, answerText, writes, events } = run
-      const stores = hashes !== null || writes.length + events.length > 0
+      const { refusal, answerText, writes } = run
+      const stores = hashes !== null || writes.length > 0
       if (stores && veto !== null) throw veto
       if (stores) this.#add(run, request)
       const value = refusal ?? resultOf(answerText)
@@ -88,7 +80,7 @@ export class Batch implements RunContext {
 
   /** Adds the run's effects to the record. Throws TransactionError STORE_FULL. */
   #add(run: Run, { hashes, removal }: Request): void {
-    const { writes, events, refusal, answerText } = run
+    const { writes, refusal, answerText } = run
     const { label, sizeBytesMax } = this.settings
     const answer = hashes === null ? '' : joinAnswer(hashes.request, refusal !== null, answerText)
     const rowBytes = run.growthBytes()
@@ -108,7 +100,7 @@ export class Batch implements RunContext {
     this.#growthBytes += growthBytes
     this.sizeBytes += run.sizeBytes
     if (hashes !== null) this.#answers.set(hashes.id, answer)
-    this.transactions.push({ id: hashes?.id, answer, writes, events })
+    this.transactions.push({ id: hashes?.id, answer, writes })
   }
 }
 
@@ -125,7 +117,7 @@ function basisOf(run: Run): Outcome['restsOn'] {
 }
 
 function resultOf(text: string): unknown {
-  return text === '' ? undefined : valueOf(text)
+  return text === '' ? undefined : JSON.parse(text)
 }
 
 function repeat(answer: string, askedFor: string, isDurable: boolean): Outcome {

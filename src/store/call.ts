@@ -1,10 +1,10 @@
 /** One call of `transact`, from its arguments to its answer. */
 import type { AsyncResource } from 'node:async_hooks'
-import { aborted, ofCommit } from '../machine/index.ts'
+import { aborted, checkOptions, ofCommit } from '../machine/index.ts'
 import type { OptionNames } from '../machine/index.ts'
 import type { Batch, Outcome } from './batch.ts'
 import type { TransactOptions } from './contracts.ts'
-import { invalid, refuseUnknown } from './errors.ts'
+import { invalid } from './errors.ts'
 import { hashesOf } from './format.ts'
 import type { Removal, Request, Work } from './transaction.ts'
 import { checkValue } from './values.ts'
@@ -36,7 +36,7 @@ export class Call implements Request {
   /** Throws LogError INVALID, ABORTED. */
   constructor(work: Work, options: TransactOptions, deadlineMs: number, removal: Removal | null) {
     checkFunction('transact', work)
-    refuseUnknown('transact', options, TRANSACT_OPTIONS)
+    checkOptions('transact', options, TRANSACT_OPTIONS)
     this.work = work
     this.hashes = checkedHashes(options)
     this.removal = removal

@@ -7,7 +7,7 @@
  */
 import type { StoreRecord } from './format.ts'
 
-/** A record of version 2 that this instance is storing. */
+/** A record that this instance is storing. */
 export interface Attempt {
   /** The first record that has counted on its revision. Null until this instance has applied that. */
   winner: Pick<StoreRecord, 'writer' | 'serial'> | null

@@ -1,7 +1,7 @@
 /** The public types that the embedded and the replicated store share. See docs/guides/store.md. */
 import type { CallOptions, EraseOptions, ReaderStatus } from '../machine/index.ts'
 
-/** A value as a store returns it: read-only at every depth. */
+/** A value that is read-only at every depth. A store takes such values too, because it copies them. */
 export type Frozen<Value> = Value extends string | number | boolean
   ? Value
   : Value extends object
@@ -10,7 +10,7 @@ export type Frozen<Value> = Value extends string | number | boolean
 
 export interface Row<Value> {
   readonly key: string
-  readonly value: Frozen<Value>
+  readonly value: Value
 }
 
 /**
@@ -79,7 +79,7 @@ export interface OutboxMessage<Value> {
    * paused can act late, so a receiver that overwrites a value should keep the one with the greatest.
    */
   readonly sequence: number
-  readonly value: Frozen<Value>
+  readonly value: Value
   /** From 1. Each instance counts its own attempts, since it has opened the store. */
   readonly attempt: number
   /**
@@ -90,7 +90,7 @@ export interface OutboxMessage<Value> {
 }
 
 /** Any other option is refused. With none at all, this program only sends to the outbox. */
-export interface OutboxOptions<Tables, Value, Result = unknown, Event = unknown> {
+export interface OutboxOptions<Tables, Value, Result = unknown> {
   /**
    * Runs at least once for each message, after that is durable. When it returns, the message is deleted.
    * If it throws, returns an Error or times out, the event `log.outbox.failed` reports that, and it runs again after a
@@ -98,16 +98,13 @@ export interface OutboxOptions<Tables, Value, Result = unknown, Event = unknown>
    */
   readonly handle?: (message: OutboxMessage<Value>) => Result | PromiseLike<Result>
   /**
-   * A synchronous function that runs in the transaction that deletes the message. It gets a frozen copy
+   * A synchronous function that runs in the transaction that deletes the message. It gets a copy
    * of the result of `handle`, which must then be JSON or undefined. Its writes are stored exactly once. They may exceed `sizeBytesMax`. If it fails, the event
-   * `log.outbox.unfinished` reports that, and it is retried without `handle`.
+   * `log.outbox.unfinished` reports that, and it is retried without `handle`. Once an instance with a `done`
+   * has opened the outbox, no instance without one handles its messages.
    */
   readonly done?:
-    | ((
-        tx: Transaction<Tables, Event>,
-        result: Frozen<Result>,
-        message: OutboxMessage<Value>,
-      ) => void)
+    | ((tx: Transaction<Tables>, result: Result, message: OutboxMessage<Value>) => void)
     | undefined
   /**
    * How many messages are handled at a time, up to 10,000. With the default of 1 they keep their order,
@@ -138,11 +135,8 @@ export interface ListOptions extends CountOptions {
 
 /** Its calls throw LogError INVALID for an unknown table, a key that is no string, and a late use. */
 export interface TableReader<Tables> {
-  /** Undefined if the table has no such row. */
-  get<Table extends keyof Tables & string>(
-    table: Table,
-    key: string,
-  ): Frozen<Tables[Table]> | undefined
+  /** A copy of the row's value, or undefined if the table has no such row. */
+  get<Table extends keyof Tables & string>(table: Table, key: string): Tables[Table] | undefined
   /** The messages that wait in an outbox, the oldest first. */
   list<Name extends OutboxName<Tables> & keyof Tables>(
     outbox: Name,
@@ -166,8 +160,10 @@ export interface StoreView<Tables> extends TableReader<Tables> {
 /**
  * What the function of `transact` gets. It sees its own writes, and is valid until that function
  * returns. Once one of its calls has thrown, the transaction fails, even if you catch the error.
+ * You may change a value that `get` or `list` has given, and must then `set` its row, or the
+ * transaction fails with LogError INVALID.
  */
-export interface Transaction<Tables, Event = unknown> extends TableReader<Tables> {
+export interface Transaction<Tables> extends TableReader<Tables> {
   /**
    * Stores a copy of the value, without the fields that are undefined. Throws LogError INVALID for
    * what JSON cannot keep, such as NaN, a Date or a bigint.
@@ -175,7 +171,7 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
   set<Table extends keyof Tables & string>(
     table: Table,
     key: string,
-    value: Frozen<Tables[Table]>,
+    value: Tables[Table] | Frozen<Tables[Table]>,
   ): void
   /** Removes the row, if there is one. */
   delete<Table extends string>(table: Table & keyof Tables, key: RowKey<Tables, Table>): void
@@ -185,13 +181,11 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
    */
   send<Name extends keyof Tables & string>(
     outbox: Name,
-    value: Frozen<MessageOf<Tables[Name]>>,
+    value: MessageOf<Tables[Name]> | Frozen<MessageOf<Tables[Name]>>,
     options?: SendOptions,
   ): string
-  /** Stores a JSON value for the subscribers. Throws LogError INVALID if the store has none. */
-  emit(event: Frozen<Event>): void
   /**
-   * Ends the function, and discards its writes, messages and events. `transact` rejects with TransactionError
+   * Ends the function, and discards its writes and messages. `transact` rejects with TransactionError
    * REFUSED, whose message is `reason`. So does each repeat of its `id`.
    */
   refuse(reason: string): never
@@ -219,24 +213,25 @@ export type RowWrite<Tables> = {
   [Table in keyof Tables & string]: {
     readonly table: Table
     readonly key: string
-    readonly value: Frozen<Tables[Table]> | undefined
+    readonly value: Tables[Table] | undefined
   }
 }[keyof Tables & string]
 
+/** An event that Highwater 0.7 or earlier has stored for `tx.emit`. */
 export interface EmittedEvent<Event> {
   /**
    * 32 hexadecimal digits, the same in each delivery. If the transaction has an `id`, they are also the
    * same when its request is repeated after a restore.
    */
   readonly id: string
-  readonly value: Frozen<Event>
+  readonly value: Event
 }
 
-/** A durable transaction that has written or emitted something. Its writes to outboxes are left out. */
+/** A durable transaction that has written something. Its writes to outboxes are left out. */
 export interface StoredTransaction<Tables, Event = unknown> {
   /** Each row once. Those of tables that only another program declares are among them. */
   readonly writes: readonly RowWrite<Tables>[]
-  /** In the order of the calls of `emit`. */
+  /** Empty, unless the transaction was stored with events. */
   readonly events: readonly EmittedEvent<Event>[]
   /** Opaque, of at most 64 characters. No other transaction has it, not even after a restore. */
   readonly position: string
@@ -284,9 +279,9 @@ export interface StoreSettings<Tables, Event = unknown> {
   readonly outboxes?:
     | {
         readonly [Name in Extract<keyof Tables, string>]?: unknown extends Tables[Name]
-          ? OutboxOptions<Tables, unknown, unknown, Event>
+          ? OutboxOptions<Tables, unknown, unknown>
           : Tables[Name] extends Outbox<infer Value, infer Result>
-            ? OutboxOptions<Tables, Value, Result, Event>
+            ? OutboxOptions<Tables, Value, Result>
             : never
       }
     | undefined
@@ -317,11 +312,12 @@ export interface StoreSettings<Tables, Event = unknown> {
 
 export interface StoreEraseOptions extends EraseOptions {
   /**
-   * Also drops all remembered answers. Their ids stay, and a repeat rejects with TransactionError
-   * ANSWER_ERASED. It first waits `waitMs` for the subscribers, and drops nothing if one is still
-   * behind, unless `force` is set. The answers stay dropped if a later step fails. Default false.
+   * Whether the remembered answers go too. They are the results and refusals of transactions with an id,
+   * and may hold what you have deleted. With true their ids stay, and a repeat rejects with
+   * TransactionError ANSWER_ERASED. It first waits `waitMs` for the subscribers, and drops nothing if one
+   * is still behind, unless `force` is set. The answers stay dropped if a later step fails.
    */
-  readonly dropAnswers?: boolean | undefined
+  readonly dropAnswers: boolean
 }
 
 export interface StoreStats {
@@ -370,8 +366,8 @@ export interface ReadableStore<Tables, Event = unknown> extends AsyncDisposable 
 export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables, Event> {
   /**
    * Runs a synchronous function as one strictly serializable transaction of up to 1 MiB. Resolves with
-   * a frozen copy of its result, which is JSON or undefined, when all that it has read and written
-   * survives a power cut. The function runs again only after a conflict with another transaction, and
+   * a copy of its result, which is JSON or undefined, when all that it has read and written
+   * survives a power cut. The function may run again if another transaction comes first or fails, but
    * never after it was stored.
    *
    * Rejects with what the function throws, and nothing changes then. Also rejects with TransactionError
@@ -379,9 +375,9 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
    * FAILED, close the store and open it again.
    */
   transact<Result>(
-    work: (tx: Transaction<Tables, Event>) => Result,
+    work: (tx: Transaction<Tables>) => Result,
     options?: TransactOptions,
-  ): Promise<Frozen<Result>>
+  ): Promise<Result>
   /**
    * Gives up a message: it is deleted, and `done` does not run. It may have been handled, or be with a
    * handler right now. Resolves with false if no such message waits. Rejects as {@link transact} does.
@@ -401,15 +397,9 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
   /** Stores a snapshot now. The store also does that by itself. */
   snapshot(options?: CallOptions): Promise<void>
   /**
-   * Leaves only the present rows and the remembered answers on disk. Rejects with LogError BUSY if a
+   * Leaves only the present rows on disk, and the remembered answers unless it drops them. Rejects with LogError BUSY if a
    * subscriber still needs earlier transactions. After any failure you can call it again. On Apache
    * Kafka it rejects with UNSUITABLE.
    */
-  erase(options?: StoreEraseOptions): Promise<void>
-  /**
-   * Gives the store version 2 of its format, which it needs on Apache Kafka. Instances of this release
-   * go on. Those of Highwater 0.6 stop with LogError OUTDATED, and there is no way back. This instance's
-   * transactions wait until a snapshot is stored. It does nothing if the store has that version.
-   */
-  upgrade(options?: CallOptions): Promise<void>
+  erase(options: StoreEraseOptions): Promise<void>
 }

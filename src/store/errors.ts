@@ -40,6 +40,13 @@ export function hasCode(error: unknown, code: LogError['code']): error is LogErr
   return error instanceof LogError && error.code === code
 }
 
+/** True if a write has failed, but the store can still be read, and may take a later one. */
+export function isNotWritable(error: unknown): error is LogError {
+  return (
+    error instanceof LogError && ['NO_SPACE', 'UNAVAILABLE', 'NOT_ALLOWED'].includes(error.code)
+  )
+}
+
 export function closed(label: string): LogError {
   return new LogError('CLOSED', `Cannot use ${label}: it is closed`, undefined, false)
 }
@@ -47,22 +54,6 @@ export function closed(label: string): LogError {
 export function missingStore(path: string): LogError {
   const message = `Cannot open the store ${path}: there is none. Check its name and its place, or first open it without create: false and readOnly`
   return new LogError('NOT_FOUND', message)
-}
-
-/**
- * Throws LogError INVALID. A misspelled `id` or `keepIdsMs` could pay twice, so a store refuses what
- * a log only warns of.
- */
-export function refuseUnknown(action: string, options: unknown, known: object): void {
-  if (typeof options !== 'object' || options === null)
-    throw invalid(
-      action,
-      `its options are ${options === null ? 'null' : typeof options}, need an object`,
-    )
-  for (const name of Object.keys(options)) {
-    if (Object.hasOwn(known, name)) continue
-    throw invalid(action, `it has no option '${name}'. It takes ${Object.keys(known).join(', ')}`)
-  }
 }
 
 /** For a report of what a program's function has thrown, which may be anything. */

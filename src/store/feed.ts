@@ -14,7 +14,6 @@ import type { StoreContext } from './host.ts'
 import { isProgramTable } from './outbox/format.ts'
 import { countingFrom, decisionOf, firstProven } from './revisions.ts'
 import type { Decision } from './revisions.ts'
-import { freeze } from './values.ts'
 import type { AnyTables } from './view.ts'
 
 /** A record of the log, as far as subscribers need it. */
@@ -79,14 +78,14 @@ export function* transactionsOf(
     if (!isVisible(transaction)) continue
     const position = positionOf(offset, index, writer)
     const { request = position, writes = [], events = [] } = transaction
-    yield freeze({
+    yield {
       writes: writes
         .filter(([table]) => isProgramTable(table))
         .map(([table, key, value]) => ({ table, key, value })),
       events: events.map((value, at) => ({ id: eventIdOf(storeId, request, at), value })),
       position,
       previous,
-    })
+    }
     previous = position
   }
 }

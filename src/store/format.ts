@@ -1,7 +1,7 @@
 /** A store's records, hashes and positions. docs/internals/store-format.md makes them a public promise. */
 import { canonicalTextOf } from './values.ts'
 
-/** The versions of the format, as the log names them. Higher numbers are reserved for later ones. */
+/** The versions of the format, as the log names them. The first is only read. Higher ones are reserved. */
 export const STORE_VERSIONS = { first: 9_000_000_000_000_001, second: 9_000_000_000_000_002 }
 
 /** `text` is the value's JSON, or undefined for a deletion. */
@@ -16,15 +16,16 @@ export interface Effects {
   readonly id: string | undefined
   readonly answer: string
   readonly writes: readonly Write[]
-  readonly events: readonly string[]
+  /** Only in a record that was read: Highwater 0.7 and earlier stored them for `tx.emit`. */
+  readonly events?: readonly unknown[]
 }
 
 export interface StoreRecord<Transaction = Effects> {
   /** Random for each opening. */
   readonly writer: string
-  /** In version 2, with `after`: it numbers the writer's records, so that it knows one that is stored twice. */
+  /** With `after`: it numbers the writer's records, so that it knows one that is stored twice. */
   readonly serial?: number
-  /** In version 2, with `after`: the record counts only if the state has this revision. See `revisions.ts`. */
+  /** With `after`, except in version 1: the record counts only if the state has this revision. See `revisions.ts`. */
   readonly revision?: number
   /** The writer joins the line of waiting instances. Any other record ends its turn. */
   readonly waits?: true
@@ -57,14 +58,13 @@ const HASH_LENGTH = 22
 const POSITION = /^(\d{16})-\d{5}-[0-9a-f]{16}$/
 export const ERASED_ANSWER = ''
 
-function encodeTransaction({ id, answer, writes, events }: Effects): string {
+function encodeTransaction({ id, answer, writes }: Effects): string {
   let fields = ''
   if (id !== undefined) {
     const { request, isRefusal, text } = splitAnswer(answer)
     fields = `"id":"${id}","request":"${request}",`
     if (text !== '') fields += `"${isRefusal ? 'refusal' : 'result'}":${text},`
   }
-  if (events.length > 0) fields += `"events":[${events.join()}],`
   let rows = ''
   for (const { table, key, text } of writes)
     rows += `${rows && ','}["${table}",${JSON.stringify(key)}${text === undefined ? '' : `,${text}`}]`
@@ -93,7 +93,7 @@ function effectsOf(parsed: ParsedTransaction): Effects {
     id,
     answer: joinAnswer(request, refusal !== undefined, JSON.stringify(refusal ?? result) ?? ''),
     writes: writes.map(([table, key, value]) => ({ table, key, text: JSON.stringify(value) })),
-    events: events.map((event) => JSON.stringify(event)),
+    events,
   }
 }
 

@@ -46,14 +46,14 @@ export interface StoreHost {
 export interface StoreContext
   extends
     Omit<OpenedParts, 'machine'>,
-    Pick<StoreHost, 'settings' | 'io' | 'timeoutMs' | 'checkErasable'> {
+    Pick<StoreHost, 'settings' | 'io' | 'isShared' | 'timeoutMs' | 'checkErasable'> {
   readonly machine: StoreMachine
   readonly report: (event: LogEvent) => void
 }
 
 /**
  * Both versions of the format have the same code, because a record says itself whether it names a
- * revision. A log gets the second only by `upgrade`.
+ * revision. The store upgrades a log of the first itself, so that it also opens where that fails.
  *
  * @param onApplied is called after each record, even one that has lost a race and so has changed
  *   nothing, and with null when a snapshot is loaded

@@ -28,7 +28,7 @@ export type {
   WaitingMessage,
   StoreSettings,
 } from './contracts.ts'
-export { missingStore, refuseUnknown, TransactionError } from './errors.ts'
+export { missingStore, TransactionError } from './errors.ts'
 export type { TransactionErrorCode } from './errors.ts'
 export { settingsOf, STORE_OPTIONS } from './settings.ts'
 export { OpenedStore } from './store.ts'

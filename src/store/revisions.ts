@@ -1,10 +1,9 @@
 /**
  * Tells which of a store's records count.
  *
- * In version 1 of the format, a record is appended only at the log's end that its writer has seen, so
- * all count. In version 2 it is appended anywhere, and names the revision on which it was decided:
- * the offset of the last record that had counted. Only the first record that names a revision counts,
- * and its offset is the next revision.
+ * A record names the revision on which it was decided: the offset of the last record that had counted.
+ * Only the first record that names a revision counts, and its offset is the next revision. Records of
+ * version 1 name none. They were appended only at the end that their writer had seen, so all count.
  *
  * A reader that begins in the middle of the log has missed the records that may have come first. But
  * a writer names only a record that has counted. So the first of this reader's records that a later

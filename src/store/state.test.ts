@@ -32,10 +32,10 @@ test.each(seeds(1, 3, 100))(
     let replayed = new StoreState()
     let model = new Map<string, unknown>()
     for (let offset = 0; offset < 24; offset++) {
-      const batch = new Batch(
-        { machine: { state: offset % 2 === 0 ? live : replayed }, settings } as never,
-        true,
-      )
+      const batch = new Batch({
+        machine: { state: offset % 2 === 0 ? live : replayed },
+        settings,
+      } as never)
       for (let index = 0; index < 3; index++) {
         const next = new Map(model)
         const isRefused = random.int(0, 4) === 0

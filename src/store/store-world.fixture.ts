@@ -2,11 +2,15 @@
 import { describe, vi } from 'vitest'
 import { openStateMachine, openStore } from '../embedded/index.ts'
 import type { AnyStateMachine, AnyStore, LogEvent, Transaction } from '../embedded/index.ts'
+import { openMachine as openEmbeddedMachine } from '../embedded/machine/open.ts'
 import type { Io } from '../io/index.ts'
+import { defineBuiltIn } from '../machine/index.ts'
 import type { MachineOptions } from '../machine/index.ts'
-import { openReplicatedStore } from '../replicated/index.ts'
+import { openReplicatedStore, ReplicatedMachine } from '../replicated/index.ts'
 import { actAsApacheKafka, LIST, LogWorld } from '../replicated/log-world.fixture.ts'
 import type { List } from '../replicated/log-world.fixture.ts'
+import { storeEarlierRecord } from './earlier-records.fixture.ts'
+import type { EarlierRecord } from './earlier-records.fixture.ts'
 import type { Outbox, StoreSettings } from './index.ts'
 
 export interface Tables {
@@ -29,6 +33,8 @@ export interface Place {
   readonly openMachine: (
     options?: Partial<MachineOptions<List, string, number>>,
   ) => Promise<AnyStateMachine<List, string, number>>
+  /** In the store 'log'. An embedded one must be closed. */
+  readonly storeEarlier: (record: EarlierRecord) => Promise<void>
   /** The names of the events so far. */
   readonly events: () => string[]
 }
@@ -55,7 +61,12 @@ export function embedded(story: Story): () => Promise<void> {
       })) as TestStore
     const openMachine: Place['openMachine'] = (options) =>
       openStateMachine('/log', { ...LIST, io, ...options })
-    return world.run(() => story({ world, io, open, openMachine, events }))
+    const storeEarlier: Place['storeEarlier'] = (record) =>
+      storeEarlierRecord(
+        (rules) => openEmbeddedMachine(defineBuiltIn('/log', rules), { io, journalBytes: 0 }),
+        record,
+      )
+    return world.run(() => story({ world, io, open, openMachine, storeEarlier, events }))
   }
 }
 
@@ -64,11 +75,17 @@ export function replicated(story: Story): () => Promise<void> {
     const { events, defaults } = shared(world)
     const open: Place['open'] = (options, name = 'log') =>
       openReplicatedStore<Tables>(world.client(), name, { ...defaults, ...options })
-    return story({ world, io: world.io, open, openMachine: (it) => world.openList(it), events })
+    const storeEarlier: Place['storeEarlier'] = (record) =>
+      storeEarlierRecord(
+        (rules) => ReplicatedMachine.openBuiltIn(world.client(), 'log', {}, rules),
+        record,
+      )
+    const openMachine: Place['openMachine'] = (it) => world.openList(it)
+    return story({ world, io: world.io, open, openMachine, storeEarlier, events })
   })
 }
 
-/** A new store then gets version 2 of the format. */
+/** Its leader cannot check `ifEnd`. */
 export function onApacheKafka(story: Story): () => Promise<void> {
   return replicated((place) => {
     actAsApacheKafka()

@@ -1,5 +1,6 @@
 /** The transactions, ids and limits of a store, on both logs. */
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { runInThisContext } from 'node:vm'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { LogError, TransactionError } from '../embedded/index.ts'
 import { OpenedMachine } from '../embedded/machine/state-machine.ts'
@@ -8,15 +9,7 @@ import { LIST } from '../replicated/log-world.fixture.ts'
 import { Reader } from '../replicated/partition/reader.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { StoreState } from './state.ts'
-import {
-  add,
-  answerOf,
-  centsOf,
-  embedded,
-  onApacheKafka,
-  onBothLogs,
-  replicated,
-} from './store-world.fixture.ts'
+import { add, answerOf, centsOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { TestStore, Tx } from './store-world.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -62,11 +55,14 @@ const MISTAKES: Array<(tx: Tx, store: TestStore) => unknown> = [
   (tx) => tx.get('cents', 1 as never),
   (tx) => tx.delete('cents', undefined as never),
   (tx) => tx.set('things', 'a', undefined),
-  (tx) => tx.emit('nobody listens'),
+  ...[{ ttl: 5 }, 5].map((ttl) => (tx: Tx) => Reflect.apply(tx.set, tx, ['cents', 'a', 2, ttl])),
+  (tx) => Reflect.apply(tx.get, tx, ['cents', 'a', { orElse: 0 }]),
+  (tx) => Reflect.apply(tx.delete, tx, ['cents', 'a', { ifValue: 0 }]),
+  (tx) => tx.count('cents', { start: 'a' } as never),
   (tx) => tx.refuse({} as never),
   (_, store) => store.read(() => 1),
   (_, store) => void store.transact(add('a', 1)),
-  ...['a', { limit: -1 }, { limit: '2' }, { prefix: 1 }, { reverse: 1 }].map(
+  ...['a', { from: 'a' }, { limit: -1 }, { limit: '2' }, { prefix: 1 }, { reverse: 1 }].map(
     (options) => (tx: Tx) => tx.list('cents', options as never),
   ),
   ...NO_JSON.map((value) => (tx: Tx) => tx.set('things', 'a', value)),
@@ -104,13 +100,99 @@ onBothLogs((run) => {
       })
       const found = store.read((view) => view.get('things', 'a')) as typeof value
       expect(found).toEqual({ list: [{ n: 1 }] })
-      expect([found, result, value].map((it) => Object.isFrozen(it.list[0]))).toEqual([
-        true,
-        true,
-        false,
+      found.list.length = 0
+      result.list.length = 0
+      expect([store.read((view) => view.get('things', 'a')), value.list.length]).toEqual([
+        { list: [{ n: 1 }] },
+        2,
       ])
-      // @ts-expect-error the type is read-only too
-      expect(() => (result.list[0] = { n: 3 })).toThrow(TypeError)
+    }),
+  )
+
+  test(
+    'stores a value that was changed and set, also in sloppy mode',
+    run(async ({ open }) => {
+      const store = await open({ outboxes: { mails: {} } })
+      await store.transact((tx) => tx.set('things', 'ada', { cents: 100 }))
+      // As in CommonJS, where an assignment to a frozen object does nothing.
+      const pay = runInThisContext(`(tx) => {
+        const account = tx.get('things', 'ada')
+        if (account.cents < 60) return tx.refuse('insufficient funds')
+        account.cents -= 60
+        tx.set('things', 'ada', account)
+        tx.send('mails', 'pay 60')
+      }`) as (tx: Tx) => void
+      const answers = await Promise.all([1, 2, 3].map(() => answerOf(store.transact(pay))))
+      expect(answers).toEqual([undefined, 'REFUSED', 'REFUSED'])
+      expect(store.read((it) => [it.get('things', 'ada'), it.count('mails')])).toEqual([
+        { cents: 40 },
+        1,
+      ])
+    }),
+  )
+
+  test(
+    'stores nothing of a function that starts async callbacks, and runs the others of its batch again',
+    run(async ({ open }) => {
+      const store = await open()
+      const errors: unknown[] = []
+      const forEachAsync = (before: string[]) => (tx: Tx) => {
+        for (const name of before) add(name, 100)(tx)
+        Promise.resolve()
+          .then(async () => add('b', 1)(await Promise.resolve(tx)))
+          .catch((error: unknown) => errors.push(error))
+      }
+      const works = [add('a', 1), forEachAsync(['a']), add('a', 1)]
+      const answers = await Promise.all(works.map((it) => answerOf(store.transact<unknown>(it))))
+      expect([...answers, await answerOf(store.transact(forEachAsync([])))]).toEqual([
+        1,
+        'INVALID',
+        2,
+        'INVALID',
+      ])
+      expect(store.read((view) => view.list('cents'))).toEqual([{ key: 'a', value: 2 }])
+      expect(errors).toMatchObject([{ code: 'INVALID' }, { code: 'INVALID' }])
+    }),
+  )
+
+  test(
+    'refuses an erasure that does not say what becomes of the answers',
+    run(async ({ open }) => {
+      const store = await open()
+      const pay = () => answerOf(store.transact(add('a', 1), { id: 'x', request: null }))
+      await pay()
+      for (const options of [
+        undefined,
+        {},
+        { force: true },
+        { dropAnswers: undefined },
+        { dropAnswers: 1 },
+      ])
+        await expect(store.erase(options as never)).rejects.toThrow('it needs dropAnswers')
+      await store.erase({ dropAnswers: false })
+      expect(await pay()).toBe(1)
+    }),
+  )
+
+  test(
+    'refuses an unknown option in each call',
+    run(async ({ open }) => {
+      const store = await open()
+      const unknown = { timeout: 5 } as never
+      const calls = [
+        () => store.sync(unknown),
+        () => store.snapshot(unknown),
+        () => store.erase(Object.assign({ dropAnswers: false }, unknown)),
+        () => store.removeSubscriber('bank', unknown),
+        () => store.subscribe('db', () => {}, unknown),
+        () => Reflect.apply(Reflect.get(store, 'read'), store, [() => 1, unknown]),
+        () => open({ outboxes: { mails: unknown } }, 'other'),
+      ]
+      for (const call of calls)
+        await expect(Promise.resolve().then<unknown>(call)).rejects.toThrow("no option 'timeout'")
+      expect(await answerOf(store.removeSubscriber('bank', { force: 'yes' as never }))).toBe(
+        'INVALID',
+      )
     }),
   )
 
@@ -232,9 +314,8 @@ onBothLogs((run) => {
             store.transact(pay, { id: 'old', request: null }),
           ].map(answerOf),
         )
-        // With version 2, the instance has seen its record count, which outweighs the commit's error.
-        const own = run === onApacheKafka ? 5 : 'NO_SPACE?'
-        expect(answers).toEqual(isStored ? [own, own, 5, 2, 2] : ['NO_SPACE', 'NO_SPACE', 0, 1, 2])
+        // The instance has seen its record count, which outweighs the commit's error.
+        expect(answers).toEqual(isStored ? [5, 5, 5, 2, 2] : ['NO_SPACE', 'NO_SPACE', 0, 1, 2])
         expect([shown, pay.mock.calls.length]).toEqual([undefined, 1])
         expect(await store.transact(pay, { id: 'x', request: null })).toBe(5)
       })(),
@@ -526,19 +607,64 @@ describe('the instances of a replicated store', () => {
   )
 })
 
-test(
-  'set warns once of a ttl, and stores the row',
-  embedded(async ({ open, world, events }) => {
+type Account = { cents: number; log?: unknown }
+const accountOf = (tx: Tx, name = 'ada') => tx.get('things', name) as Account
+const put = (tx: Tx, account: Account, name = 'ada') => tx.set('things', name, account)
+function take(account: Account, cents = 10): Account {
+  account.cents -= cents
+  return account
+}
+
+test.for<[string, (tx: Tx) => unknown, unknown]>([
+  ['sets a spread of it', (tx) => put(tx, { ...take(accountOf(tx)) }), 90],
+  ['gets and sets it twice', (tx) => [1, 2].forEach(() => put(tx, take(accountOf(tx)))), 80],
+  [
+    'sets it after each change',
+    (tx) => [accountOf(tx)].forEach((it) => [1, 2].forEach(() => put(tx, take(it)))),
+    80,
+  ],
+  [
+    'keeps an unchanged copy',
+    (tx) => [take(accountOf(tx)), accountOf(tx)].slice(0, 1).forEach((it) => put(tx, it)),
+    90,
+  ],
+  [
+    'moves it to another key',
+    (tx) => [put(tx, take(accountOf(tx)), 'bob'), tx.delete('things', 'ada')].length,
+    undefined,
+  ],
+  [
+    'has it from list, and sets it',
+    (tx) => tx.list('things').forEach((it) => put(tx, take(it.value as Account))),
+    90,
+  ],
+  ['refuses', (tx) => take(accountOf(tx)) && tx.refuse('no'), 'REFUSED'],
+  ['does not set it', (tx) => take(accountOf(tx)), 'INVALID'],
+  [
+    'has it from list, and does not set it',
+    (tx) => take(tx.list('things')[0]?.value as Account),
+    'INVALID',
+  ],
+  ['does so after set', (tx) => [accountOf(tx)].map((it) => (put(tx, it), take(it))), 'INVALID'],
+  ['sets only another row', (tx) => put(tx, take(accountOf(tx)), 'bob'), 'INVALID'],
+  ['sets another copy', (tx) => take(accountOf(tx)) && put(tx, accountOf(tx)), 'INVALID'],
+  ['gives it a bigint', (tx) => void (accountOf(tx).log = 1n), 'INVALID'],
+  [
+    'overwrites it with a second copy, as in a transfer to the same account',
+    (tx) =>
+      [accountOf(tx), accountOf(tx)].forEach((it, index) => put(tx, take(it, index ? -10 : 10))),
+    'INVALID',
+  ],
+])('a transaction changes a value and %s', ([, work, outcome]) =>
+  embedded(async ({ open }) => {
     const store = await open()
-    await store.transact((tx) => tx.set('cents', 'a', 1))
-    expect(events()).toEqual([])
-    for (const ttl of [{ ttl: 5 }, 5])
-      await store.transact((tx) =>
-        tx.set(...(['cents', 'a', 2, ttl] as unknown as ['cents', 'a', 2])),
-      )
-    expect([centsOf(store, 'a'), events()]).toEqual([2, ['log.option.unknown']])
-    expect(world.events.at(-1)?.message).toContain('Expire keys after a time')
-  }),
+    await store.transact((tx) => put(tx, { cents: 100 }))
+    const error = await answerOf(store.transact((tx) => void [add('paid', 1)(tx), work(tx)]))
+    const cents = store.read((view) => (view.get('things', 'ada') as Account | undefined)?.cents)
+    expect([error, cents, centsOf(store, 'paid')]).toEqual(
+      typeof outcome === 'string' ? [outcome, 100, undefined] : [undefined, outcome, 1],
+    )
+  })(),
 )
 
 test(

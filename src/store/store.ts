@@ -1,8 +1,8 @@
 /** Implements {@link AnyStore}, where the members are documented, on either log. */
-import { inMicrotask } from '../io/index.ts'
+import { inMicrotask, within } from '../io/index.ts'
 import {
   abortable,
-  CALL_OPTIONS,
+  checkOptions,
   disableWriteMethods,
   emitOrWarn,
   ERASE_OPTIONS,
@@ -11,7 +11,6 @@ import type { CallOptions } from '../machine/index.ts'
 import { Contention } from './contention.ts'
 import type {
   AnyStore,
-  Frozen,
   StoreEraseOptions,
   StoreStats,
   StoreView,
@@ -20,19 +19,23 @@ import type {
   Transaction,
   TransactOptions,
 } from './contracts.ts'
-import { closed, hasCode, invalid, missingStore, refuseUnknown } from './errors.ts'
+import { closed, invalid, isNotWritable, missingStore } from './errors.ts'
+import { STORE_VERSIONS } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import { rulesOf } from './host.ts'
 import type { StoreContext, StoreHost, StoreMachine } from './host.ts'
-import { isProgramTable, SEQUENCES_TABLE } from './outbox/format.ts'
+import { isProgramTable, outboxOf } from './outbox/format.ts'
 import type { Lease } from './outbox/lease.ts'
 import { leasesFor, OpenedOutboxes } from './outbox/outboxes.ts'
 import { Stopwatch } from './stopwatch.ts'
 import { Subscribers } from './subscribers.ts'
 import { refuseInTransaction } from './transaction.ts'
 import { Transactor } from './transactor.ts'
-import { readRows } from './view.ts'
+import { readRows, refuseOptions } from './view.ts'
 import type { AnyTables } from './view.ts'
+
+/** On a cluster that cannot write, an opening waits no longer for the migration. */
+const MIGRATION_WAIT_MS = 5000
 
 const WRITE_METHODS = [
   'transact',
@@ -41,7 +44,6 @@ const WRITE_METHODS = [
   'removeSubscriber',
   'snapshot',
   'erase',
-  'upgrade',
 ]
 
 export class OpenedStore implements AnyStore<AnyTables> {
@@ -101,19 +103,20 @@ export class OpenedStore implements AnyStore<AnyTables> {
   transact<Result>(
     work: (tx: Transaction<AnyTables>) => Result,
     options: TransactOptions = {},
-  ): Promise<Frozen<Result>> {
+  ): Promise<Result> {
     // This throws and does not reject, because a transaction's function cannot await.
     refuseInTransaction('transact')
     try {
       this.#checkOpen()
-      return this.#transactor.transact(work, options) as Promise<Frozen<Result>>
+      return this.#transactor.transact(work, options) as Promise<Result>
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  read<Result>(look: (view: StoreView<AnyTables>) => Result): Result {
+  read<Result>(look: (view: StoreView<AnyTables>) => Result, options?: unknown): Result {
     refuseInTransaction('read')
+    refuseOptions('read', options)
     this.#checkOpen()
     return readRows(this.#context.machine.state, this.#context.settings, look)
   }
@@ -145,7 +148,8 @@ export class OpenedStore implements AnyStore<AnyTables> {
     const { sizeBytes, tables, answers } = this.#context.machine.state
     const { sizeBytesMax } = this.#context.settings
     let rowCount = 0
-    for (const [name, { size }] of tables) if (name !== SEQUENCES_TABLE) rowCount += size
+    for (const [name, { size }] of tables)
+      if (isProgramTable(name) || outboxOf(name) !== null) rowCount += size
     return { sizeBytes, sizeBytesMax, rowCount, idCount: answers.count }
   }
 
@@ -153,12 +157,15 @@ export class OpenedStore implements AnyStore<AnyTables> {
     return this.#context.machine.snapshot(options)
   }
 
-  async erase(options: StoreEraseOptions = {}): Promise<void> {
+  async erase(options: StoreEraseOptions): Promise<void> {
     this.#checkOpen()
-    refuseUnknown('erase', options, { ...ERASE_OPTIONS, dropAnswers: true })
-    const { dropAnswers = false, ...rest } = options
+    checkOptions('erase', options, { ...ERASE_OPTIONS, dropAnswers: true })
+    const { dropAnswers, ...rest } = { ...options }
     if (typeof dropAnswers !== 'boolean')
-      throw invalid('erase', `dropAnswers is ${typeof dropAnswers}, need true or false`)
+      throw invalid(
+        'erase',
+        'it needs dropAnswers, because the remembered results and refusals may hold what you have deleted. With true they go, and a repeat of any earlier request rejects with ANSWER_ERASED. With false they stay',
+      )
     await abortable(rest.signal, async () => this.#context.checkErasable?.())
     if (dropAnswers) {
       // A handler that gets a transaction again may repeat its own requests, and needs their answers.
@@ -166,12 +173,6 @@ export class OpenedStore implements AnyStore<AnyTables> {
       await abortable(rest.signal, () => this.#transactor.write(() => ({ dropAnswers })))
     }
     await this.#context.machine.erase(rest)
-  }
-
-  async upgrade(options: CallOptions = {}): Promise<void> {
-    this.#checkOpen()
-    refuseUnknown('upgrade', options, CALL_OPTIONS)
-    await this.#context.machine.upgrade(options)
   }
 
   close(): Promise<void> {
@@ -195,34 +196,33 @@ export class OpenedStore implements AnyStore<AnyTables> {
   }
 
   async #start(): Promise<void> {
-    const { machine, retention, settings } = this.#context
+    const { machine, retention, settings, io } = this.#context
     const isNew = (): boolean => machine.state.storeId === ''
     if (isNew() && !settings.mayCreate) throw missingStore(settings.name)
     // Subscribers may lag without limit. As an option of the machine, this would be stored before
     // the machine has checked that the log is a store's.
     if (!settings.isReadOnly)
       await retention?.configureAround({ readerLagMax: Infinity }, async () => {})
-    if (isNew()) await this.#create(isNew)
+    if (isNew()) {
+      const storeId = Buffer.from(io.entropy.randomBytes(16)).toString('hex')
+      await this.#transactor.write(() => (isNew() ? { storeId } : null))
+    }
     this.#checkOpen()
     this.#outboxes.checkNames()
     this.#warnOfRenamedTable()
+    if (!settings.isReadOnly && machine.version === STORE_VERSIONS.first) await this.#tryMigration()
+    await this.#outboxes.requireDone()
     await this.#subscribers.startDeclared()
     if (this.#closing === null) this.#outboxes.start()
   }
 
-  /** A new store has version 1, which older releases can open too, unless the cluster needs version 2. */
-  async #create(isNew: () => boolean): Promise<void> {
-    const { machine, io } = this.#context
-    const storeId = Buffer.from(io.entropy.randomBytes(16)).toString('hex')
-    const write = () => this.#transactor.write(() => (isNew() ? { storeId } : null))
-    try {
-      await write()
-    } catch (error) {
-      if (!hasCode(error, 'UNSUITABLE')) throw error
-      // The refusal has come after a sync, so this shows if another has created it under an earlier leader.
-      if (isNew()) await machine.upgrade()
-      await write()
-    }
+  /** If it fails, as on a full disk, the store can still be read, and each write tries it first. */
+  async #tryMigration(): Promise<void> {
+    const { machine, io, isShared } = this.#context
+    const migration = machine.upgrade().catch((error: unknown) => {
+      if (!isNotWritable(error)) throw error
+    })
+    await (isShared ? within(io.clock, MIGRATION_WAIT_MS, migration) : migration)
   }
 
   #warnOfRenamedTable(): void {

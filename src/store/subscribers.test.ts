@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { StoredTransaction } from '../embedded/index.ts'
 import { Retention } from '../machine/index.ts'
+import { hashesOf } from './format.ts'
 import { add, answerOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { Tables, TestStore } from './store-world.fixture.ts'
 
@@ -22,7 +23,7 @@ async function trim(store: TestStore): Promise<void> {
 
 onBothLogs((run) => {
   test(
-    'gives a new subscriber the later writes and events, and none twice after a clean close',
+    'gives a new subscriber the later writes, and none twice after a clean close',
     run(async ({ open, world, events }) => {
       const got: Delivered[] = []
       const subscribers = { bank: (it: Delivered) => got.push(it) }
@@ -32,10 +33,10 @@ onBothLogs((run) => {
       const store = await open({ subscribers })
       const previous = positionOf(store)
       await answerOf(
-        store.transact((tx) => [tx.emit('never'), tx.refuse('no')], { id: 'x', request: null }),
+        store.transact((tx) => [add('never', 1)(tx), tx.refuse('no')], { id: 'x', request: null }),
       )
       await store.transact((tx) => {
-        for (const value of [1, 2]) tx.emit(add('a', value)(tx))
+        for (const value of [1, 2]) add('a', value)(tx)
         tx.delete('cents', 'old')
         tx.set('things', 'b', null)
       })
@@ -44,24 +45,12 @@ onBothLogs((run) => {
       expect(got).toHaveLength(1)
       await open({ subscribers })
       await world.sleep(100)
-      const id = expect.stringMatching(/^[0-9a-f]{32}$/) as string
       const writes = [
         { table: 'cents', key: 'a', value: 3 },
         { table: 'cents', key: 'old', value: undefined },
         { table: 'things', key: 'b', value: null },
       ]
-      expect(got).toEqual([
-        {
-          writes,
-          events: [
-            { id, value: 1 },
-            { id, value: 3 },
-          ],
-          position,
-          previous,
-        },
-      ])
-      expect(new Set(got[0]?.events.map((it) => it.id)).size).toBe(2)
+      expect(got).toEqual([{ writes, events: [], position, previous }])
       expect(events()).toEqual([])
     }),
   )
@@ -78,7 +67,7 @@ onBothLogs((run) => {
       await addAll(store, 4)
       await world.sleep(1200)
       await trim(store)
-      expect(await answerOf(store.erase({ waitMs: 0 }))).toBe('BUSY')
+      expect(await answerOf(store.erase({ dropAnswers: false, waitMs: 0 }))).toBe('BUSY')
       limit = 3
       await world.sleep(2000)
       expect(valuesOf(got)).toEqual([1, 2, 3])
@@ -89,18 +78,17 @@ onBothLogs((run) => {
       expect(await store.removeSubscriber('bank')).toBe(true)
       await trim(store)
       expect(store.log.start).toBeGreaterThan(end)
-      expect(await answerOf(store.transact((tx) => tx.emit(1)))).toBe('INVALID')
     }),
   )
 
   test(
-    'keeps the events of a subscriber that was renamed, and warns',
-    run(async ({ open, world, events }) => {
+    'keeps the stored events of a subscriber that was renamed, and warns',
+    run(async ({ open, storeEarlier, world, events }) => {
       const got: Delivered[] = []
       const bank = (it: Delivered) => got.push(it)
       await (await open({ subscribers: { bank } })).close()
+      await storeEarlier({ version: 'second', transactions: [{ events: [1] }] })
       const script = await open()
-      await script.transact((tx) => tx.emit(1))
       await trim(script)
       await script.close()
       const renamed = await open({ subscribers: { payouts() {} } })
@@ -115,16 +103,17 @@ onBothLogs((run) => {
   )
 
   test(
-    'gives new event ids to another request that takes an expired id',
-    run(async ({ open, world }) => {
-      const ids = new Set<unknown>()
-      const bank = (it: Delivered) => ids.add(it.events[0]?.id)
-      const store = await open({ keepIdsMs: 1000, subscribers: { bank } })
-      for (const request of [1, 2]) {
-        await store.transact((tx) => tx.emit('pay'), { id: 'x', request })
-        await world.sleep(2000)
-      }
-      expect(ids.size).toBe(2)
+    'delivers stored events, each with an id of its own',
+    run(async ({ open, storeEarlier }) => {
+      const got: Delivered[] = []
+      const subscribers = { bank: (it: Delivered) => got.push(it) }
+      await (await open({ subscribers })).close()
+      const transactions = ['x', 'y'].map((it) => ({ ...hashesOf(it, null), events: [1, 2] }))
+      await storeEarlier({ version: 'second', transactions: [...transactions, { events: [3] }] })
+      await (await open({ subscribers })).close()
+      const all = got.flatMap((it) => it.events)
+      expect(all.map(({ value }) => value)).toEqual([1, 2, 1, 2, 3])
+      expect(new Set(all.map(({ id }) => /^[0-9a-f]{32}$/.exec(id)?.[0])).size).toBe(5)
     }),
   )
 
@@ -204,7 +193,7 @@ onBothLogs((run) => {
       await (await open({ subscribers })).close()
       const script = await open()
       await addAll(script, 1)
-      await script.erase({ force: true, waitMs: 0 })
+      await script.erase({ dropAnswers: false, force: true, waitMs: 0 })
       await script.close()
       await addAll(await open({ subscribers }), 1)
       await world.sleep(500)
@@ -217,15 +206,15 @@ onBothLogs((run) => {
     run(async ({ open, world }) => {
       let isDown = true
       const answers: unknown[] = []
-      const bank = async ({ events }: Delivered) => {
-        for (const { id } of events) {
+      const bank = async ({ writes }: Delivered) => {
+        for (const { key: id } of writes.filter(({ table }) => table === 'things')) {
           const answer = await answerOf(store.transact(add('booked', 1), { id, request: null }))
           if (isDown) throw new Error('The bank is down')
           answers.push(answer)
         }
       }
       const store = await open({ subscribers: { bank } })
-      await store.transact((tx) => tx.emit('sale'), { id: 'sale', request: null })
+      await store.transact((tx) => tx.set('things', 'order', 1), { id: 'sale', request: null })
       await world.sleep(50)
       const erasure = store.erase({ dropAnswers: true })
       await world.sleep(1000)
@@ -351,13 +340,13 @@ test(
 )
 
 test(
-  'each instance that declares a subscriber gets the events of one that has opened before',
+  'each instance that declares a subscriber gets the writes of one that has opened before',
   replicated(async ({ open, world, events }) => {
     const writer = await open()
     const got: Delivered[] = []
     for (const readOnly of [true, false])
       await open({ readOnly, subscribers: { bank: (it) => got.push(it) } })
-    await writer.transact((tx) => tx.emit(1))
+    await addAll(writer, 1)
     await world.sleep(100)
     expect(got).toEqual([got[1], got[0]])
     await writer.removeSubscriber('bank', { force: true })

@@ -6,12 +6,12 @@
  * projection comes from `subscribe`, and goes on from the position that its own database has stored.
  */
 import { LogError } from '../log/index.ts'
-import { DISPUTE } from '../machine/index.ts'
+import { checkOptions, DISPUTE } from '../machine/index.ts'
 import type { EraseOptions, ReaderPosition, Retention } from '../machine/index.ts'
 import type { SubscribeOptions, Subscriber, Subscription } from './contracts.ts'
 import { Delivery } from './delivery.ts'
 import type { DeliveryStart } from './delivery.ts'
-import { closed, invalid, refuseUnknown } from './errors.ts'
+import { closed, invalid } from './errors.ts'
 import { hasEventsFrom, offsetAfter, transactionsEnd } from './feed.ts'
 import { offsetOf } from './format.ts'
 import type { StoreContext } from './host.ts'
@@ -89,7 +89,7 @@ export class Subscribers {
     const action = `start the subscriber '${name}'`
     const retention = this.#retention
     checkSubscriber(name, handler)
-    refuseUnknown(action, options ?? {}, { after: true })
+    checkOptions(action, options, { after: true })
     const given = options?.after
     const readPosition = async (): Promise<string> => {
       const position = (typeof given === 'function' ? await given() : given) ?? ''
@@ -127,8 +127,11 @@ export class Subscribers {
 
   async remove(name: string, options: { readonly force?: boolean | undefined }): Promise<boolean> {
     const action = `remove the subscriber '${name}'`
-    refuseUnknown(action, options, { force: true })
-    if (options.force !== true && (await this.#hasWaitingEvents(name))) {
+    checkOptions(action, options, { force: true })
+    const { force = false } = options
+    if (typeof force !== 'boolean')
+      throw invalid(action, `force is ${typeof force}, need true or false`)
+    if (!force && (await this.#hasWaitingEvents(name))) {
       const message = `Cannot ${action}: it has not handled all events. Run it under this name until it has, or give them up with { force: true }`
       throw new LogError('BUSY', message)
     }

@@ -1,11 +1,16 @@
 /** Implements {@link Transaction}: one run of a function, on the state and the pending writes. */
+import { manualPage } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
+import { checkOptions } from '../machine/index.ts'
 import type { ListOptions, SendOptions, Transaction } from './contracts.ts'
-import { invalid, refuseUnknown, TransactionError } from './errors.ts'
+import { Copies } from './copies.ts'
+import { invalid, TransactionError } from './errors.ts'
 import type { Write } from './format.ts'
 import type { StoreHost } from './host.ts'
 import {
   derivedId,
+  DONE_TABLE,
+  LACKS_DONE,
   messageKey,
   nextSequence,
   outboxTable,
@@ -16,7 +21,7 @@ import { SortedMap } from './sorted-map.ts'
 import { growthOf } from './state.ts'
 import type { StoreState } from './state.ts'
 import { textOf } from './values.ts'
-import { checkOutbox, Rows } from './view.ts'
+import { checkOutbox, refuseOptions, Rows } from './view.ts'
 import type { AnyTables, Entries, KeyRange } from './view.ts'
 
 const TRANSACTION_BYTES_MAX = 1024 * 1024
@@ -58,9 +63,8 @@ export interface RunContext {
   readonly pending: Map<string, SortedMap<PendingWrite>>
   /** By table: how many rows the pending writes add, less those that they delete. */
   readonly addedRowCounts: Map<string, number>
-  mayEmit(): boolean
-  /** The function has passed an option to `set`, which has none. */
-  onSetOption(): void
+  /** The function of this request has returned, and something still uses its `tx`. */
+  onLateUse(request: Request): void
 }
 
 /** The transaction whose function is running now, in whichever store. */
@@ -75,7 +79,6 @@ export function refuseInTransaction(call: string): void {
 
 export class Run extends Rows {
   readonly writes: PendingWrite[] = []
-  readonly events: string[] = []
   /** The JSON of the result, or of the refusal's reason. Empty for undefined. */
   answerText = ''
   refusal: TransactionError | null = null
@@ -85,6 +88,9 @@ export class Run extends Rows {
   readonly #context: RunContext
   /** The first error that a call of `tx` has thrown. It fails the run even if the function catches it. */
   #failure: unknown = null
+  /** Set once its function has returned without an error. */
+  #succeeded: Request | null = null
+  #copies: Copies | undefined
   /** What the ids of its messages derive from. Without it they are random. */
   #origin: string | undefined
   /** By outbox: how many messages it has sent without a part, and the parts of the others. */
@@ -96,7 +102,8 @@ export class Run extends Rows {
   }
 
   /** Runs the function, and keeps a refusal in `refusal`. If it throws, call {@link discard}. */
-  execute({ work, hashes, removal }: Request): void {
+  execute(request: Request): void {
+    const { work, hashes, removal } = request
     this.#origin = hashes?.request
     if (removal !== null) {
       const outcome = this.#remove(removal)
@@ -108,14 +115,17 @@ export class Run extends Rows {
     try {
       const result = this.lendTo(work, this.#facade())
       if (this.#failure !== null) throw this.#failure
+      this.#copies?.checkAllSet((table, key) => this.textAt(table, key) === undefined)
       if (result !== undefined && removal === null)
         this.answerText = textOf(result, 'return the result')
+      this.#succeeded = request
     } catch (error) {
       if (this.refusal === null || error !== this.refusal) throw error
       this.discard()
       this.answerText = JSON.stringify(this.refusal.message)
     } finally {
       running = null
+      this.#copies = undefined
     }
     this.#countBytes(Buffer.byteLength(this.answerText))
   }
@@ -132,12 +142,28 @@ export class Run extends Rows {
       pendingOf(this.#context, write.table).put(write.key, write.replaced)
       this.#countRows(write.table, write.text, textBefore(write))
     }
-    this.sizeBytes = this.events.length = 0
+    this.sizeBytes = 0
+    this.#succeeded = null
   }
 
   /** Throws the run's first error. So a function that catches one cannot go on to refuse or to commit. */
   fail(error: unknown): never {
     throw (this.#failure ??= error)
+  }
+
+  protected override onLateUse(): LogError {
+    if (this.#succeeded !== null) this.#context.onLateUse(this.#succeeded)
+    return invalid(
+      'use a transaction',
+      'its function has returned, and what that has written may be stored alone. Use tx only there, and not after an await or in a callback, as with forEach(async ...)',
+    )
+  }
+
+  protected override copyOf(table: string, key: string, text: string): unknown {
+    const value: unknown = JSON.parse(text)
+    if (typeof value === 'object' && value !== null)
+      (this.#copies ??= new Copies()).add(table, key, text, value)
+    return value
   }
 
   protected override textAt(table: string, key: string): string | undefined {
@@ -197,15 +223,15 @@ export class Run extends Rows {
   /** The `tx` that the function gets. It hides this class, and its members work without `this`. */
   #facade(): Transaction<AnyTables> {
     return {
-      get: (table, key) => this.#guard(() => this.get(table, key)),
+      get: (table, key, options?: unknown) => this.#guard(() => this.get(table, key, options)),
       list: (table: string, options?: ListOptions) =>
         this.#guard(() => this.list(table, options) as never[]),
       count: (table, options) => this.#guard(() => this.count(table, options)),
       set: (table, key, value, options?: unknown) =>
         this.#guard(() => this.#set(table, key, value, options)),
-      delete: (table: string, key: string) => this.#guard(() => this.#delete(table, key)),
+      delete: (table: string, key: string, options?: unknown) =>
+        this.#guard(() => this.#delete(table, key, options)),
       send: (outbox, value, options) => this.#guard(() => this.#send(outbox, value, options)),
-      emit: (event) => this.#guard(() => this.#emit(event)),
       refuse: (reason) => this.#guard(() => this.#refuse(reason)),
     }
   }
@@ -227,13 +253,18 @@ export class Run extends Rows {
         `set a row of '${table}'`,
         'that is the name of an outbox in this store. Declare it in outboxes and use send, or give the table another name',
       )
-    // Options are only reported, because a refusal would break programs that pass a ttl today.
-    if (options !== undefined) this.#context.onSetOption()
+    if (options !== undefined)
+      throw invalid(
+        `set a row of '${table}'`,
+        `set takes no options, and rows do not expire. In place of a ttl, store a deadline: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`,
+      )
+    this.#copies?.onSet(table, key, value, text, () => this.textAt(table, key))
     this.#write(table, key, text)
   }
 
-  #delete(table: string, key: string): void {
+  #delete(table: string, key: string, options: unknown): void {
     this.checkRow(table, key)
+    refuseOptions('delete a row', options)
     this.#write(table, key, undefined)
   }
 
@@ -257,15 +288,19 @@ export class Run extends Rows {
       Number(this.textAt(SEQUENCES_TABLE, outbox) ?? 0),
       io.clock.wallMs(),
     )
-    const hasDone = settings.outboxes.get(outbox)?.done !== undefined
+    const hasDone = this.#hasDone(outbox) || this.textAt(DONE_TABLE, outbox) !== undefined
     this.#write(SEQUENCES_TABLE, outbox, String(sequence))
     this.#write(outboxTable(outbox), messageKey(sequence, id, hasDone), text)
     return id
   }
 
+  #hasDone(outbox: string): boolean {
+    return this.#context.settings.outboxes.get(outbox)?.done !== undefined
+  }
+
   /** What tells a new message from the others of this run: its part, or else its number. */
   #partOf(action: string, outbox: string, options: SendOptions): string | number {
-    refuseUnknown(action, options, { part: true })
+    checkOptions(action, options, { part: true })
     const sent = this.#sent?.get(outbox) ?? { count: 0, parts: new Set<string>() }
     ;(this.#sent ??= new Map()).set(outbox, sent)
     if (!('part' in options)) return sent.count++
@@ -286,6 +321,13 @@ export class Run extends Rows {
     if (key === undefined || this.textAt(table, key) === undefined) return 'missing'
     if ('key' in removal && removal.mustBeFirst && !this.#isFirstMessage(table, key))
       return 'notFirst'
+    // Another instance may have brought a `done` while the handler ran.
+    if (
+      'key' in removal &&
+      !this.#hasDone(removal.outbox) &&
+      this.textAt(DONE_TABLE, removal.outbox)
+    )
+      throw invalid('delete the message', LACKS_DONE)
     this.#origin = parseMessageKey(key).id
     this.#write(table, key, undefined)
     return 'removed'
@@ -327,14 +369,6 @@ export class Run extends Rows {
     if (added !== 0) addedRowCounts.set(table, (addedRowCounts.get(table) ?? 0) + added)
   }
 
-  #emit(event: unknown): void {
-    const text = textOf(event, 'emit the event')
-    if (!this.#context.mayEmit())
-      throw invalid('emit the event', 'nobody would get it. Open the store with subscribers')
-    this.#countBytes(Buffer.byteLength(text) + 1)
-    this.events.push(text)
-  }
-
   #refuse(reason: unknown): never {
     if (typeof reason !== 'string')
       throw invalid('refuse', `the reason is ${typeof reason}, need a string`)
@@ -344,7 +378,7 @@ export class Run extends Rows {
   #countBytes(bytes: number): void {
     this.sizeBytes += bytes
     if (this.sizeBytes <= TRANSACTION_BYTES_MAX) return
-    const message = `Cannot store the transaction: its writes, messages, events and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
+    const message = `Cannot store the transaction: its writes, messages and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
     throw new LogError('TOO_LARGE', message)
   }
 }

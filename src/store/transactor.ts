@@ -2,7 +2,7 @@
  * Runs the calls of `transact` in batches, one batch at a time, and answers each call when what its
  * outcome rests on is proven. The README says why that is strictly serializable.
  */
-import { Fifo, manualPage } from '../base/index.ts'
+import { Fifo } from '../base/index.ts'
 import { nextTurn, repeat, within } from '../io/index.ts'
 import type { Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
@@ -11,10 +11,10 @@ import { Batch, knownOutcome } from './batch.ts'
 import { Call } from './call.ts'
 import type { Contention } from './contention.ts'
 import type { TransactOptions } from './contracts.ts'
+import { invalid } from './errors.ts'
 import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
 import type { Stopwatch } from './stopwatch.ts'
-import { storedSubscribers } from './subscribers.ts'
 import type { Removal, RemovalOutcome, Work } from './transaction.ts'
 
 /** A batch takes no further call once it has this many, or this many bytes. */
@@ -27,7 +27,7 @@ const CHORE_WAIT_MS = 1000
 /** Fractions of `sizeBytesMax`: a warning comes above the first, and again once it was below the second. */
 const FILLING = { warns: 0.8, resets: 0.7 }
 
-type Fields = Pick<StoreRecord, 'storeId' | 'dropAnswers' | 'elapsedMs'>
+type Fields = Pick<StoreRecord, 'storeId' | 'dropAnswers' | 'elapsedMs' | 'transactions'>
 
 export class Transactor {
   readonly #context: StoreContext
@@ -45,7 +45,6 @@ export class Transactor {
   readonly #idleAdvanceMs: number
   #isAdvancing = false
   #hasWarned = false
-  #hasWarnedOfSetOption = false
   /** Set after an unexpected error in the store's own code. All later calls reject with it. */
   #failure: LogError | null = null
 
@@ -85,7 +84,7 @@ export class Transactor {
     return this.transact(work, {}, removal) as Promise<RemovalOutcome>
   }
 
-  /** Stores a record without transactions. `decide` is asked again after a conflict, and may give null. */
+  /** Stores one of the store's own records. `decide` is asked again after a conflict, and may give null. */
   write(decide: () => Fields | null): Promise<void> {
     const store = async (): Promise<void> => {
       for (let fields = decide(); fields !== null; fields = decide()) {
@@ -142,12 +141,12 @@ export class Transactor {
     try {
       if (this.#failure !== null) throw this.#failure
       const batch = this.#decide(calls)
-      const isVoid = batch.hasRefusedEmit && (await this.#findsSubscriber())
-      if (!isVoid) {
-        await (batch.transactions.length > 0
-          ? this.#store(batch, calls)
-          : this.#confirm(batch, calls))
-      }
+      if (calls.length === 0) return
+      // A callback that a function has started may go on at once, and so show that it is not whole.
+      await nextTurn(this.#context.io.clock)
+      if (batch.unfinished.size > 0) this.#rejectUnfinished(batch, calls)
+      else if (batch.transactions.length > 0) await this.#store(batch, calls)
+      else await this.#confirm(batch, calls)
     } catch (error) {
       this.#rejectAll(calls, error)
     }
@@ -159,7 +158,7 @@ export class Transactor {
   /** Runs waiting calls in a new batch, and moves them to `calls`. */
   #decide(calls: Call[]): Batch {
     const { settings, io, timeoutMs } = this.#context
-    const batch = new Batch(this.#context, storedSubscribers(this.#context).length > 0)
+    const batch = new Batch(this.#context)
     const nowMs = io.clock.monotonicMs()
     while (calls.length < BATCH_CALLS && batch.sizeBytes < BATCH_BYTES) {
       const call = this.#again.shift() ?? this.#waiting.shift()
@@ -169,14 +168,15 @@ export class Transactor {
       call.runIn(batch, nowMs > call.deadlineMs ? overdue(settings.label, timeoutMs) : null)
       if (call.isAlone) break
     }
-    if (batch.hasSetOption) this.#warnOfSetOption()
     return batch
   }
 
-  /** `emit` was refused for lack of a subscriber. This asks whether another instance has added one. */
-  async #findsSubscriber(): Promise<boolean> {
-    await this.#context.retention?.list()
-    return storedSubscribers(this.#context).length > 0
+  /** The other calls may have seen their writes, so they run again. */
+  #rejectUnfinished({ unfinished }: Batch, calls: readonly Call[]): void {
+    const problem =
+      'its tx was used after its function had returned, as with forEach(async ...). Nothing of it is stored. Await what it needs before the call'
+    for (const call of calls)
+      if (unfinished.has(call)) call.reject(invalid('store the transaction', problem))
   }
 
   /** Stores the batch and answers its calls. Those that it leaves unanswered run again. */
@@ -238,13 +238,6 @@ export class Transactor {
     if (calls.length === 0) this.#again.length = 0
     while (this.#waiting.first && this.#waiting.first.deadlineMs <= nowMs)
       this.#waiting.shift()?.reject(error)
-  }
-
-  #warnOfSetOption(): void {
-    if (this.#hasWarnedOfSetOption) return
-    this.#hasWarnedOfSetOption = true
-    const message = `tx.set takes no options, so a ttl has no effect, and the rows of ${this.#context.settings.label} never expire. Store a deadline, and delete what is due: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`
-    this.#context.report({ level: 'warn', event: 'log.option.unknown', message })
   }
 
   #fill(): readonly [number, number] {

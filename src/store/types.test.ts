@@ -48,7 +48,7 @@ it('gives handle the value, and done the result', () => {
       payouts: { handle: ({ value }) => value, done: (tx, paid) => tx.set('accounts', 'a', paid) },
       mails: {
         handle: async ({ value }) => ({ sentMs: value.length }),
-        done: (_, result) => expectTypeOf(result).toEqualTypeOf<{ readonly sentMs: number }>(),
+        done: (_, result) => expectTypeOf(result).toEqualTypeOf<{ sentMs: number }>(),
       },
       // @ts-expect-error -- a table is no outbox
       accounts: {},
@@ -80,8 +80,9 @@ it('still compiles generic helpers, and helpers for some of the tables', () => {
     to: keyof T & string,
   ) {
     const rows: Row<T[Name]>[] = tx.list(from)
-    const value: Frozen<T[Name]> | undefined = tx.get(from, 'key')
+    const value: T[Name] | undefined = tx.get(from, 'key')
     if (value !== undefined) tx.set(from, 'other', value)
+    tx.set(from, 'frozen', value as Frozen<T[Name]>)
     tx.delete(from, 'key')
     tx.delete(to, 'key')
     return rows

@@ -1,4 +1,4 @@
-/** A store keeps each value as JSON text, so no program holds a reference into its state. */
+/** A store keeps each value as JSON text, so whoever reads one gets a copy of their own. */
 import { lostByJson } from '../base/index.ts'
 import { invalid } from './errors.ts'
 
@@ -16,17 +16,6 @@ export function checkValue(value: unknown, action: string): void {
 export function textOf(value: unknown, action: string): string {
   checkValue(value, action)
   return JSON.stringify(value)
-}
-
-export function valueOf(text: string): unknown {
-  return freeze(JSON.parse(text))
-}
-
-/** Freezes a value at every depth. It must have no cycle, as a result of `JSON.parse` has none. */
-export function freeze<T>(value: T): T {
-  if (typeof value !== 'object' || value === null) return value
-  for (const child of Array.isArray(value) ? value : Object.values(value)) freeze(child)
-  return Object.freeze(value)
 }
 
 /** The JSON of a checked value, with each object's fields sorted. */

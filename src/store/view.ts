@@ -1,9 +1,13 @@
 /** Implements {@link StoreView}, and runs the functions that get one. */
+import { checkOptions } from '../machine/index.ts'
+import type { OptionNames } from '../machine/index.ts'
 import type { CountOptions, ListOptions, Row, StoreView } from './contracts.ts'
 import { invalid } from './errors.ts'
 import { MESSAGE_KEY, outboxTable, parseMessageKey } from './outbox/format.ts'
 import type { StoreState } from './state.ts'
-import { valueOf } from './values.ts'
+
+const COUNT_OPTIONS: OptionNames<CountOptions> = { prefix: true, after: true, before: true }
+const LIST_OPTIONS: OptionNames<ListOptions> = { ...COUNT_OPTIONS, reverse: true, limit: true }
 
 export type AnyTables = Record<string, unknown>
 export type Entries = Generator<readonly [key: string, text: string], undefined>
@@ -41,10 +45,11 @@ export class Rows {
     }
   }
 
-  get(table: string, key: string): unknown {
+  get(table: string, key: string, options?: unknown): unknown {
     this.checkRow(table, key)
+    refuseOptions('get a row', options)
     const text = this.textAt(table, key)
-    return text === undefined ? undefined : valueOf(text)
+    return text === undefined ? undefined : this.copyOf(table, key, text)
   }
 
   list(name: string, options: ListOptions = {}): Row<unknown>[] {
@@ -59,7 +64,7 @@ export class Rows {
       ? this.entriesBelow(table, end)
       : this.entriesFrom(table, first)) {
       if (key < first || (end !== undefined && key >= end)) break
-      const row = { key, value: valueOf(text) }
+      const row = { key, value: table === name ? this.copyOf(table, key, text) : JSON.parse(text) }
       if (rows.push(table === name ? row : { ...row, ...parseMessageKey(key) }) === limit) break
     }
     return rows
@@ -67,13 +72,13 @@ export class Rows {
 
   count(name: string, options: CountOptions = {}): number {
     const table = this.#tableOrOutbox(name)
-    if (!isRange(options))
-      throw invalid(
-        `count the table '${name}'`,
-        'its options are the strings prefix, after and before',
-      )
+    checkRange(`count the table '${name}'`, options, COUNT_OPTIONS)
     if (table !== name) checkMessageRange(name, options)
     return this.countIn(table, rangeOf(options))
+  }
+
+  protected copyOf(_table: string, _key: string, text: string): unknown {
+    return JSON.parse(text)
   }
 
   protected textAt(table: string, key: string): string | undefined {
@@ -94,9 +99,13 @@ export class Rows {
   }
 
   protected checkRunning(): void {
-    if (!this.#isOver) return
-    throw invalid(
-      'use a transaction or a view',
+    if (this.#isOver) throw this.onLateUse()
+  }
+
+  /** Returns the error for a use after the function has returned. */
+  protected onLateUse(): Error {
+    return invalid(
+      'use a view',
       'its function has returned. Use it only there, and not after an await or in a callback',
     )
   }
@@ -133,7 +142,7 @@ export function readRows<Result>(
   const rows = new Rows(state, tables, outboxes)
   return rows.lendTo(look, {
     position: state.position,
-    get: (table, key) => rows.get(table, key),
+    get: (table, key, options?: unknown) => rows.get(table, key, options),
     list: (table: string, options?: ListOptions) => rows.list(table, options) as never[],
     count: (table, options) => rows.count(table, options),
   })
@@ -159,15 +168,23 @@ export function checkOutbox(action: string, outboxes: OutboxNames, name: unknown
   throw invalid(action, `the option outboxes has ${[...outboxes.keys()].join(', ') || 'none'}`)
 }
 
+/**
+ * For a call that has no options: throws LogError INVALID for an object with any. Other arguments pass,
+ * because a callback of `map` or of an event gets some.
+ */
+export function refuseOptions(action: string, options: unknown): void {
+  if (typeof options === 'object' && options !== null && !Array.isArray(options))
+    checkOptions(action, options, {})
+}
+
 function checkListOptions(table: string, options: ListOptions): void {
-  const { limit = 0, reverse = false, ...rest } = Object(options) as ListOptions
-  const isCount = limit >= 0 && Math.floor(limit) === limit
-  if (Object(options) === options && isRange(rest) && isCount && typeof reverse === 'boolean')
-    return
-  throw invalid(
-    `list the table '${table}'`,
-    'its options are the strings prefix, after and before, the whole number limit, and the boolean reverse',
-  )
+  const action = `list the table '${table}'`
+  checkRange(action, options, LIST_OPTIONS)
+  const { limit = 0, reverse = false } = options
+  if (!(limit >= 0 && Math.floor(limit) === limit))
+    throw invalid(action, 'limit needs a whole number of at least 0')
+  if (typeof reverse !== 'boolean')
+    throw invalid(action, `reverse is ${typeof reverse}, need true or false`)
 }
 
 /** A message's id in place of its key would silently select all messages, or none. */
@@ -179,10 +196,11 @@ function checkMessageRange(outbox: string, { prefix, after, before }: CountOptio
   )
 }
 
-function isRange(options: CountOptions): boolean {
-  const { prefix = '', after = '', before = '', ...rest } = Object(options) as CountOptions
-  const hasOnlyKnown = Object(options) === options && Object.keys(rest).length === 0
-  return hasOnlyKnown && [prefix, after, before].every((it) => typeof it === 'string')
+function checkRange(action: string, options: CountOptions, known: object): void {
+  checkOptions(action, options, known)
+  const { prefix = '', after = '', before = '' } = options
+  if (![prefix, after, before].every((it) => typeof it === 'string'))
+    throw invalid(action, 'prefix, after and before need strings')
 }
 
 export function rangeOf({ prefix = '', after, before }: CountOptions): KeyRange {

@@ -30,9 +30,8 @@ const USE = `
     const wallet = await openStore(name, { ...options, tables: ['accounts'], subscribers: { bank } })
     await wallet.transact((tx) => {
       tx.set('accounts', 'ada', 40)
-      tx.emit(60)
     })
-    assert.equal((await told).events[0].value, 60)
+    assert.equal((await told).writes[0].value, 40)
     await wallet.close()
   }
   async function useCluster(forLog, forQueue) {

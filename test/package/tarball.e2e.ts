@@ -189,7 +189,7 @@ it.each(['await import', 'require'])('loads the store at its first use, after %s
   console.log(JSON.stringify([
     store.read((view) => view.get('a', 'b')),
     (await errorOf((tx) => tx.refuse('no'))) instanceof TransactionError,
-    (await errorOf((tx) => tx.emit(1))) instanceof LogError,
+    (await errorOf((tx) => tx.set('a', 'b', NaN))) instanceof LogError,
   ]))
   await store.close()
 }

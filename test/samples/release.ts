@@ -48,6 +48,11 @@ export function load<Room extends keyof Modules>(scene: Scene, room: Room): Prom
   return import(pathToFileURL(join(scene.sources, isInLog ? 'log' : '', room, 'index.ts')).href)
 }
 
+/** Stores an event, in the releases of formats 8 and 9. Later ones have no `tx.emit`. */
+export function emit(tx: object, event: unknown): void {
+  ;(tx as { emit?(event: unknown): void }).emit?.(event)
+}
+
 /** Every sample is written at this time, and opened an hour later, so nothing in it ever expires. */
 export const WRITTEN_MS = Date.UTC(2024, 0, 15, 12)
 export const OPENED_MS = WRITTEN_MS + 3_600_000

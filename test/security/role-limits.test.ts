@@ -117,7 +117,7 @@ function onMachine(call: (list: List, world: QueueWorld) => Promise<unknown>): A
   }
 }
 
-/** The administrator has the subscriber `bank`, which has an event left to handle. */
+/** The administrator has the subscriber `bank`, which has a transaction left to handle. */
 function onStore(call: (wallet: Wallet) => Promise<unknown>): Attempt {
   return async (world, name) => {
     const bank = Object.assign(new Bank(), { isDown: true })

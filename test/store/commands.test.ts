@@ -31,14 +31,14 @@ async function setUp() {
   return { bank, open, run, path: join(temporaryFolder('store'), 'wallet') }
 }
 
-test('log move takes a store to a cluster and back, with its answers, positions and waiting events', async () => {
+test('log move takes a store to a cluster and back, with its answers, positions and waiting deliveries', async () => {
   const { bank, open, run, path } = await setUp()
   const projected: string[] = []
   const project = (wallet: Wallet, after: string) =>
     wallet.subscribe('db', ({ position }) => projected.push(position), { after })
-  const failedIds = new Set<unknown>()
-  const failing: embedded.Subscriber<object> = ({ events }) => {
-    failedIds.add(events[0]?.id)
+  const failedPositions = new Set<unknown>()
+  const failing: embedded.Subscriber<object> = ({ position }) => {
+    failedPositions.add(position)
     throw new Error('No answer from the bank')
   }
   await using first = await open(path, { subscribers: { bank: failing } })
@@ -46,7 +46,7 @@ test('log move takes a store to a cluster and back, with its answers, positions 
   await (await project(first, start)).close()
   await payWithSnapshots(first, 'abc')
   const moved = positionOf(first)
-  await expect.poll(() => failedIds.size).toBe(1)
+  await expect.poll(() => failedPositions.size).toBe(1)
   await first.close()
 
   await run(`log move ${path} --to wallet`)
@@ -55,7 +55,7 @@ test('log move takes a store to a cluster and back, with its answers, positions 
   expect(positionOf(second)).toBe(moved)
   expect([await pay(second, 'b'), await pay(second, 'd')]).toEqual([98, 96])
   await expect.poll(() => bank.paid).toBe('abcd')
-  expect([...failedIds]).toEqual([bank.events[0]?.id])
+  expect([...failedPositions]).toEqual([bank.payouts[0]?.position])
   bank.isDown = true
   await payWithSnapshots(second, 'ef')
 
@@ -85,7 +85,7 @@ test.for(['embedded', 'replicated'])(
     const held = await describe()
     expect(held).toMatchObject({ state: 'ok', readers: [{ name: 'bank' }] })
     expect(await run(`log describe ${name}`)).toMatch(
-      /a store\n[^]* set accounts "ada" {"cents":96}, emit "d"\n/,
+      /a store\n[^]* set accounts "ada" {"cents":96}, set payouts "d" {"cents":1}\n/,
     )
     await first.close()
 
@@ -115,7 +115,7 @@ test.for(['embedded', 'replicated'])(
   },
 )
 
-test('a store is listed, healthy and deleted as a log, and its successor has other ids of events', async () => {
+test('a store is listed, healthy and deleted as a log, and its successor has other positions', async () => {
   const { bank, open, run } = await setUp()
   await using first = await open('wallet')
   await pay(first, 'a')

@@ -43,7 +43,7 @@ async function expectRestored<Opened extends Wallet>({ open, backUp, until }: Pl
   await first.close()
   await restore()
 
-  const before = bank.events.splice(0)
+  const before = bank.payouts.splice(0)
   await using restored = await open(bank)
   expect(positionOf(restored)).toBe(kept)
   expect(await pay(restored, 'b')).toBe(98)
@@ -61,10 +61,10 @@ async function expectRestored<Opened extends Wallet>({ open, backUp, until }: Pl
   })
   await until(() => bank.paid === 'abcdfe' && projected.length === 3)
   expect(projected).toEqual([96, 95, 94])
-  expect(bank.events.filter(({ value }) => value !== 'f')).toEqual(before)
+  expect(bank.payouts.slice(0, 3)).toEqual(before.slice(0, 3))
 }
 
-test('a restored embedded store has its rows, answers and ids of events, and refuses a lost position', () => {
+test('a restored embedded store has its rows, answers and positions, and refuses a lost position', () => {
   let path = join(temporaryFolder('store'), 'wallet')
   const url = pathToFileURL(temporaryFolder('backup')).href
   return expectRestored({
@@ -78,7 +78,7 @@ test('a restored embedded store has its rows, answers and ids of events, and ref
 })
 
 test(
-  'a restored replicated store has its rows, answers and ids of events, and refuses a lost position',
+  'a restored replicated store has its rows, answers and positions, and refuses a lost position',
   RightsWorld.with(
     (world) =>
       expectRestored({

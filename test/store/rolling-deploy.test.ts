@@ -1,6 +1,7 @@
 /**
- * Three instances of a replicated store go from 0.6 to this version one by one, and back, while all
- * of them move money. Snapshots are frequent, so each version loads and compares those of the other.
+ * Three instances of a replicated store go from the last release to this version one by one, and back,
+ * while all of them move money. The first new one migrates the store from version 1 of its format.
+ * Snapshots are frequent, so each version loads and compares those of the other.
  *
  * @module-tag ci
  */
@@ -13,7 +14,7 @@ import { byDepth } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
-const RELEASE = '2b389f6c'
+const RELEASE = '8826f7e5'
 const TRANSFERS_PER_STEP = byDepth(60, 60, 1000)
 const CALLERS = 4
 /** Keys that need escapes, and that UTF-8 and UTF-16 sort differently. */
@@ -36,7 +37,7 @@ function transfer(wallet: Wallet, number: number): Promise<number> {
   )
 }
 
-test('a rolling deploy from 0.6 under load, and back, loses and repeats nothing', async () => {
+test('a rolling deploy from the last release under load, and back, loses and repeats nothing', async () => {
   const [main = ''] = await required(installCommit(RELEASE))
   const entry = pathToFileURL(join(main, '../../replicated/package/index.ts'))
   const earlier = (await import(entry.href)) as Release

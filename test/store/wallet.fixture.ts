@@ -1,37 +1,38 @@
 /** A small wallet whose bank can be down, on either log. */
 import type { ClusterClient } from '../../src/client/index.ts'
-import type { AnyStore, EmittedEvent, Outbox } from '../../src/embedded/index.ts'
+import type { AnyStore, Outbox } from '../../src/embedded/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
 import type { StoreSettings } from '../../src/store/index.ts'
 
-export type Tables = { accounts: { cents: number } }
-export type Wallet = AnyStore<Tables, string>
+export type Tables = { accounts: { cents: number }; payouts: { cents: number } }
+export type Wallet = AnyStore<Tables>
 
 export class Bank {
   isDown = false
   /** With repeats. */
-  readonly events: EmittedEvent<string>[] = []
-  readonly settings: StoreSettings<Tables, string> & { onEvent(): void } = {
-    tables: ['accounts'],
+  readonly payouts: { id: string; position: string }[] = []
+  readonly settings: StoreSettings<Tables> & { onEvent(): void } = {
+    tables: ['accounts', 'payouts'],
     subscribers: {
-      bank: ({ events }) => {
+      bank: ({ writes, position }) => {
         if (this.isDown) throw new Error('The bank is down')
-        this.events.push(...events)
+        for (const { table, key } of writes)
+          if (table === 'payouts') this.payouts.push({ id: key, position })
       },
     },
     onEvent() {},
   }
 
-  /** The requests that it has paid, once for each id of an event. */
+  /** The requests that it has paid, once for each transaction. */
   get paid(): string {
-    return [...new Map(this.events.map(({ id, value }) => [id, value])).values()].join('')
+    return [...new Map(this.payouts.map(({ id, position }) => [position, id])).values()].join('')
   }
 }
 
 /** The wallet on a cluster, with an outbox that nobody handles. */
 export function openSender(client: ClusterClient, name: string) {
   return openReplicatedStore<Tables & { mails: Outbox<string> }>(client, name, {
-    tables: ['accounts'],
+    tables: ['accounts', 'payouts'],
     outboxes: { mails: {} },
     onEvent() {},
   })
@@ -43,7 +44,7 @@ export function pay(wallet: Wallet, id: string): Promise<number> {
     (tx) => {
       const cents = (tx.get('accounts', 'ada')?.cents ?? 100) - 1
       tx.set('accounts', 'ada', { cents })
-      tx.emit(id)
+      tx.set('payouts', id, { cents: 1 })
       return cents
     },
     { id, request: null },

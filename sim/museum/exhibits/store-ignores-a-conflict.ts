@@ -7,12 +7,17 @@ export const storeIgnoresAConflict: Exhibit = {
   profile: 'replicated-store',
   complaint: /^(lost update|stale read|id forgotten|rows|position):/,
   seeds: 40,
-  needs: ({ format }) => format.kafkaFrom === null && format.upgradeAt === null,
+  needs: ({ kafkaFrom }) => kafkaFrom === null,
   patches: [
     {
       file: 'src/store/appender.ts',
       find: 'if (machine.state.revision !== revision) return false',
       replace: '',
+    },
+    {
+      file: 'src/store/revisions.ts',
+      find: 'return revision !== undefined && (',
+      replace: 'return false && (',
     },
     {
       file: 'src/store/state.ts',

@@ -7,7 +7,6 @@ import { describeLog, findLog } from '../../replicated/inspect/index.ts'
 import type { ChangeRow, LogDescription, LogStatus } from '../../replicated/inspect/index.ts'
 import {
   describeStoreRecord,
-  describeStoreVersion,
   findLostRecords,
   isStoreVersion,
 } from '../../store/description/index.ts'
@@ -143,7 +142,7 @@ async function print(described: Described): Promise<void> {
   const { log, start, end, sizeBytes, version, problem, stop, keepChangesMs } = described
   const size = sizeBytes === null ? 'size unknown' : formatSize(sizeBytes)
   const isStore = isStoreVersion(version)
-  const kind = isStore ? describeStoreVersion(version) : `version ${version ?? 'unknown'}`
+  const kind = isStore ? 'a store' : `version ${version ?? 'unknown'}`
   printText(
     `Log ${oneLine(log)}: ${counted(end - start, 'record')}, start ${start}, end ${end}, ${size}, ${kind}`,
   )

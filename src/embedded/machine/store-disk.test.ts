@@ -2,13 +2,27 @@
 import { expect, test } from 'vitest'
 import { sample } from '../../../test/harness/depth.ts'
 import { sleep } from '../../io/index.ts'
+import { defineBuiltIn } from '../../machine/index.ts'
+import { storeEarlierRecord } from '../../store/earlier-records.fixture.ts'
 import { answerOf } from '../../store/store-world.fixture.ts'
 import { World } from '../../world/index.ts'
 import { openStore } from '../index.ts'
 import type { Store } from '../index.ts'
+import { openMachine } from './open.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
+const CHANGES = [
+  'open',
+  'writeFile',
+  'makeDirectory',
+  'rename',
+  'remove',
+  'syncDirectory',
+  'write',
+  'sync',
+  'truncate',
+] as const
 type Rows = Store<{ rows: string }>
 
 function shop({ seed = 1, snapshotBytes = 64 * KIB, rowBytes = 16 * KIB } = {}) {
@@ -33,8 +47,20 @@ function shop({ seed = 1, snapshotBytes = 64 * KIB, rowBytes = 16 * KIB } = {}) 
     }
     return store.stats().rowCount
   }
+  /** Adds rows to a store of version 1. */
+  const fillFirstVersion = (index: number, indexEnd: number): Promise<void> => {
+    const writes = Array.from(
+      { length: indexEnd - index },
+      (_, at) => ['rows', String(index + at), 'x'.repeat(rowBytes)] as const,
+    )
+    const options = { io: machine.process('earlier').io, journalBytes: 0 }
+    return storeEarlierRecord(
+      (rules) => openMachine(defineBuiltIn('/d', { ...rules, snapshotBytes }), options),
+      { version: 'first', transactions: [{ writes }] },
+    )
+  }
   const run = (story: () => Promise<void>) => machine.world.settle(story(), { forMs: 600_000 })
-  return { machine, volume: machine.volume, events, open, set, fill, run }
+  return { machine, volume: machine.volume, events, open, set, fill, fillFirstVersion, run }
 }
 
 function remove(store: Rows, index: number, indexEnd = index + 1): Promise<void> {
@@ -95,7 +121,7 @@ test.each(['at once', 'after a restart'])(
       for (let index = 0; index < 100; index++)
         expect(await answerOf(set(store, 0))).toBe('NO_SPACE')
       for (let index = 10; index < count; index++) await remove(store, index)
-      await store.erase()
+      await store.erase({ dropAnswers: false })
       await set(store, 10)
       await store.close()
       expect(volume.usedBytes).toBeLessThan(MIB)
@@ -111,10 +137,10 @@ test.each(['snapshots', 'an erasure'])(
     return run(async () => {
       const store = await open()
       await fill(store, 64)
-      await (after === 'snapshots' ? store.snapshot() : store.erase())
+      await (after === 'snapshots' ? store.snapshot() : store.erase({ dropAnswers: false }))
       volume.capacityBytes = volume.usedBytes
       for (let index = 0; index < 64; index++) await remove(store, index)
-      await store.erase()
+      await store.erase({ dropAnswers: false })
     })
   },
 )
@@ -170,7 +196,7 @@ test('a power cut at any disk call loses no transaction beside snapshots, a full
       await set(store, 0)
       const noSpace = { kind: 'fail', code: 'NO_SPACE' } as const
       volume.inject({ operations: ['write'], path: /snapshot-.*tmp$/, effect: noSpace })
-      const background = [store.snapshot().then(() => store.erase())]
+      const background = [store.snapshot().then(() => store.erase({ dropAnswers: false }))]
       for (let number = 0; number < 6; number++) confirmed = await step(number).then(() => number)
       await Promise.allSettled(background)
       await Promise.allSettled([store.snapshot(), store.close()])
@@ -197,4 +223,61 @@ test('a power cut at any disk call loses no transaction beside snapshots, a full
   const calls = Array.from({ length: 600 }, (_, index) => index + 1)
   for (const nth of sample(calls, 20, 600)) if (await play(nth)) break
   expect(await play(600)).toBe(true)
+})
+
+test('a store of version 1 opens on a full disk, and makes room for its migration and for deletions', () => {
+  const { volume, open, fillFirstVersion, run } = shop()
+  return run(async () => {
+    for (const index of [0, 16, 32]) await fillFirstVersion(index, index + 16)
+    volume.capacityBytes = volume.usedBytes
+    // The rest of the segment's last block must not take the upgrade, at the opening or after it.
+    const undo = volume.inject({
+      operations: ['write'],
+      path: /\.log$/,
+      effect: { kind: 'fail', code: 'NO_SPACE' },
+      times: 2,
+    })
+    const store = await open()
+    expect(store.stats().rowCount).toBe(48)
+    for (let index = 0; index < 48; index++) await remove(store, index)
+    undo()
+    await store.close()
+    expect((await open()).stats().rowCount).toBe(0)
+  })
+})
+
+test('a power cut at any disk call of a migration loses no row, and the next opening goes on', async () => {
+  const play = async (nth: number, when: 'after' | 'midway'): Promise<boolean> => {
+    const { machine, volume, open, set, fillFirstVersion, run } = shop({ seed: nth, rowBytes: KIB })
+    const { world } = machine
+    await world.settle(fillFirstVersion(0, 3))
+    let confirmedCount = 3
+    const undo = volume.inject({ operations: CHANGES, nth, effect: { kind: 'powerCut', when } })
+    open()
+      .then((store) => set(store, 3))
+      .then(
+        () => (confirmedCount = 4),
+        () => {},
+      )
+    const { clock } = world.machine('clerk').process('clerk').io
+    const isOver = (): boolean => confirmedCount === 4 || !machine.isOn
+    await run(async () => {
+      while (!isOver()) await sleep(clock, 1)
+    })
+    undo()
+    if (machine.isOn) machine.powerCut()
+    machine.powerOn()
+    const store = await world.settle(open())
+    const { rowCount } = store.stats()
+    expect([confirmedCount, 4], `call ${nth}`).toContain(rowCount)
+    await world.settle(set(store, 4).then(() => store.close()))
+    expect((await world.settle(open())).stats().rowCount).toBe(rowCount + 1)
+    return confirmedCount === 4
+  }
+  const calls = Array.from({ length: 100 }, (_, index) => index + 1)
+  for (const nth of sample(calls, 6, 100)) {
+    if (await play(nth, 'midway')) break
+    await play(nth, 'after')
+  }
+  expect([await play(10, 'after'), await play(100, 'after')]).toEqual([false, true])
 })

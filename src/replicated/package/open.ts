@@ -6,7 +6,6 @@ import { inMicrotask, nodeClientIo, withProcessKeptAlive } from '../../io/index.
 import { LogError } from '../../log/index.ts'
 import { emitOrWarn, instrumentCommits } from '../../machine/index.ts'
 import type { MachineCheck, StateOf } from '../../machine/index.ts'
-import { refuseUnknown } from '../../store/index.ts'
 import type { ReadableStore } from '../../store/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
 import { checkMachine } from '../check.ts'
@@ -173,7 +172,6 @@ export function openStore<Tables = Record<string, unknown>, Event = unknown>(
 export async function openStore(name: string, unchecked: object): Promise<object> {
   const options = unchecked as StoreOptions<Record<string, unknown>> &
     (OpenLogOptions | ReadOnlyOptions)
-  refuseUnknown(`open the store '${name}'`, options, STORE_OPTIONS)
   checkOpenOptions(name, options, STORE_OPTIONS)
   const client = clientFor(options)
   const store = await withProcessKeptAlive(() => openReplicatedStore(client, name, options))

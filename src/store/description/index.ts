@@ -4,9 +4,4 @@ export { loadStore } from './load.ts'
 export type { LoadLimits } from './load.ts'
 export { findLostRecords } from './lost-records.ts'
 export { keyText, startOf } from './row-text.ts'
-export {
-  describeStoreRecord,
-  describeStoreVersion,
-  fillOf,
-  isStoreVersion,
-} from './store-records.ts'
+export { describeStoreRecord, fillOf, isStoreVersion } from './store-records.ts'

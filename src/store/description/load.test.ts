@@ -36,7 +36,7 @@ describe.each([
       expect((await read(place)).summarize()).toMatchObject({ sizeBytes: 0, tables: [] })
       await setAll(store, 30, { name: 'Zoë' })
       await store.transact(add('ada', 5), { id: 'first', request: null })
-      await store.erase()
+      await store.erase({ dropAnswers: false })
       expect((await read(place)).summarize().sizeBytesMax).toBeNull()
       await store.transact((tx) => tx.delete('things', '12'))
       await store.transact(add('ada', 2))
@@ -117,7 +117,7 @@ test(
       const snapshot = await log.readSnapshot(reader)
       if (++attempts > 1) return snapshot
       await store.transact(add('ada', 1))
-      await store.erase()
+      await store.erase({ dropAnswers: false })
       return snapshot
     }
     const source = {

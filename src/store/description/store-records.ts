@@ -2,15 +2,11 @@
 import type { LogRecord } from '../../machine/index.ts'
 import { parseRecord, STORE_VERSIONS } from '../format.ts'
 import type { ParsedTransaction } from '../format.ts'
-import { outboxOf, parseMessageKey, SEQUENCES_TABLE } from '../outbox/format.ts'
+import { DONE_TABLE, outboxOf, parseMessageKey, SEQUENCES_TABLE } from '../outbox/format.ts'
 import { isStoreRecord } from '../revisions.ts'
 
 export function isStoreVersion(version: number | null): boolean {
   return version !== null && version >= STORE_VERSIONS.first
-}
-
-export function describeStoreVersion(version: number | null): string {
-  return version === STORE_VERSIONS.second ? 'a store of version 2' : 'a store'
 }
 
 /** A line for each transaction. Null unless it is a record of a store. */
@@ -48,6 +44,7 @@ function describeTransaction({ writes = [], events = [], refusal }: ParsedTransa
 
 function describeWrite([table, key, value]: NonNullable<ParsedTransaction['writes']>[number]) {
   const text = JSON.stringify(value) as string | undefined
+  if (table === DONE_TABLE) return `(the outbox ${key} needs a done from now on)`
   const outbox = outboxOf(table)
   if (outbox === null)
     return text === undefined

@@ -1,12 +1,16 @@
 /**
- * How outboxes are stored: as ordinary rows, so that snapshots, backups and Highwater 0.6 need not know
- * them. Their tables have a ':' in the name, which no program can declare. See
+ * How outboxes are stored: as ordinary rows, so that snapshots and backups need not know them.
+ * Their tables have a ':' in the name, which no program can declare. See
  * docs/internals/store-format.md.
  */
 import { sha256 } from '../format.ts'
 
 /** Maps the name of each outbox that has ever had a message to its last sequence. */
 export const SEQUENCES_TABLE = 'highwater:outboxes'
+/** Has a row for each outbox that an instance with a `done` has opened. Its messages all need one. */
+export const DONE_TABLE = 'highwater:done'
+export const LACKS_DONE =
+  'this outbox needs a done, and this program has none. Run a program with that done, or pass done() {} to do without'
 export const MESSAGE_ID = /^[0-9a-f]{32}$/
 export const MESSAGE_KEY = /^\d{16}[-_][0-9a-f]{32}$/
 
@@ -33,13 +37,13 @@ export function isProgramTable(table: string): boolean {
 /**
  * The keys of an outbox sort in the order in which its messages were sent.
  *
- * @param hasDone the sender has a `done` for this outbox, and so counts on it to run
+ * @param hasDone the sender has a `done` for this outbox, or knows that the outbox needs one
  */
 export function messageKey(sequence: number, id: string, hasDone: boolean): string {
   return `${String(sequence).padStart(SEQUENCE_DIGITS, '0')}${hasDone ? '_' : '-'}${id}`
 }
 
-/** Whether the message's sender had a `done`. An instance without one must then leave it alone. */
+/** Whether an instance without a `done` must leave the message alone, whatever {@link DONE_TABLE} says. */
 export function needsDone(key: string): boolean {
   return key[SEQUENCE_DIGITS] === '_'
 }

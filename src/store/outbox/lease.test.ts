@@ -61,7 +61,7 @@ describe('with a second instance', { tags: 'ci' }, () => {
       const { first, second, holder, other } = await holderAndOther(place, 'a', () =>
         world.sleep(25_000),
       )
-      await holder.store.erase()
+      await holder.store.erase({ dropAnswers: false })
       await other.store.snapshot()
       await openOn(place, 'new', second.options())
       await world.sleep(30_000)
@@ -183,16 +183,19 @@ describe('with a second instance', { tags: 'ci' }, () => {
   )
 
   test(
-    'in a deploy that adds done, the old release leaves the new messages to the new one',
+    'in a deploy that adds done, no message passes it: not one being handled, nor one that the old program sends',
     replicated(async (place) => {
       const [first, second] = [new Receiver(() => place.world.sleep(1000)), new Receiver()]
       const old = await openOn(place, 'holder', first.options({ done: undefined }))
-      await send(old.store, 'a')
+      const sender = await openOn(place, 'sender', SENDS_ONLY)
+      await send(old.store, 'ab')
       await place.world.sleep(100)
       const { store } = await openOn(place, 'other', second.options())
-      await send(store, 'bc')
-      await place.world.sleep(5000)
-      expect([first.values, second.values, bookedIn(store)]).toEqual(['a', 'bc', 'bc'])
+      await send(old.store, 'c')
+      await send(sender.store, 'd')
+      await send(store, 'e')
+      await place.world.sleep(20_000)
+      expect([first.values, second.values, bookedIn(store)]).toEqual(['a', 'abcde', 'abcde'])
     }),
   )
 

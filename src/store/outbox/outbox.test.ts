@@ -3,8 +3,8 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { OpenedMachine } from '../../embedded/machine/state-machine.ts'
 import { LogError } from '../../log/index.ts'
 import { ReplicatedMachine } from '../../replicated/index.ts'
-import type { StoredTransaction } from '../contracts.ts'
-import { add, answerOf, embedded, onApacheKafka, onBothLogs } from '../store-world.fixture.ts'
+import type { OutboxOptions, StoredTransaction } from '../contracts.ts'
+import { add, answerOf, embedded, onBothLogs } from '../store-world.fixture.ts'
 import type { Tables, Tx } from '../store-world.fixture.ts'
 import {
   bookedIn,
@@ -275,8 +275,16 @@ onBothLogs((run) => {
       })
       await world.sleep(1000)
       expect([receiver.values, bookedIn(store)]).toEqual(['a', 'a'])
-      // With version 2, the instance has seen its record count, which outweighs the commit's error.
-      if (run === onApacheKafka) return expect(events()).toEqual([])
+      // The instance has seen its record count, which outweighs the commit's error.
+      expect(events()).toEqual([])
+      await send(store, 'b')
+      onCommits((commit) => {
+        vi.restoreAllMocks()
+        void world.sleep(10).then(commit)
+        throw noSpace(true)
+      })
+      await world.sleep(1000)
+      expect([receiver.values, bookedIn(store)]).toEqual(['ab', 'ab'])
       expect(events()).toEqual(['log.outbox.unfinished', 'log.outbox.orphaned'])
       expect(world.events.at(-1)?.message).toContain('Probably the attempt that seemed to fail')
     }),
@@ -298,7 +306,7 @@ onBothLogs((run) => {
     run(async ({ open, world }) => {
       const receiver = new Receiver(() => world.sleep(100))
       const store = await open({
-        sizeBytesMax: 500,
+        sizeBytesMax: 600,
         ...receiver.options({ done: (tx, _, { id }) => tx.set('things', id, many(1000)) }),
       })
       await send(store, 'abc')
@@ -482,12 +490,13 @@ test.each<[object, string]>([
   [{ outboxes: ['mails'] }, 'outboxes needs an object'],
   [{ outboxes: { 'a:b': {} } }, 'the name of an outbox needs'],
   [{ outboxes: { cents: {} } }, 'Leave it out of tables'],
-  [{ outboxes: { mails: handle } }, 'its options are function, need an object'],
+  [{ outboxes: { mails: handle } }, 'must be an object, not Function'],
   [{ outboxes: { mails: { handler: handle } } }, "it has no option 'handler'"],
   [{ outboxes: { mails: { handle: undefined } } }, 'handle is undefined'],
   [{ outboxes: { mails: { *handle() {} } } }, 'handle is a generator'],
   [{ outboxes: Promise.resolve({}) }, 'outboxes needs an object'],
-  [{ outboxes: { mails: Promise.resolve({ handle }) } }, 'handle is undefined'],
+  [{ outboxes: { mails: Promise.resolve({ handle }) } }, 'must be an object, not Promise'],
+  [{ outboxes: { mails: undefined } }, 'must be an object'],
   [{ outboxes: { mails: { done: handle } } }, 'handle is undefined'],
   [{ outboxes: { mails: { handle, done: async () => {} } } }, 'must be synchronous'],
   [{ outboxes: { mails: { handle, concurrency: 0 } } }, 'concurrency is 0'],
@@ -575,17 +584,14 @@ test(
 )
 
 test(
-  'done gets a frozen copy of the result as handle has returned it',
+  'done gets a copy of the result as handle has returned it',
   embedded(async ({ open, world }) => {
     const shared = { letter: '' }
     const results: unknown[] = []
     const receiver = new Receiver(({ value }) => Object.assign(shared, { letter: value }))
     await send(await open(receiver.options({ done: (_, result) => results.push(result) })), 'ab')
     await world.sleep(100)
-    expect([results, results.every(Object.isFrozen)]).toEqual([
-      [{ letter: 'a' }, { letter: 'b' }],
-      true,
-    ])
+    expect(results).toEqual([{ letter: 'a' }, { letter: 'b' }])
   }),
 )
 
@@ -646,5 +652,48 @@ test(
     const last = await open(receiver.options({ done() {} }))
     await world.sleep(100)
     expect([receiver.values, waitingIn(last)]).toEqual(['a', ''])
+  }),
+)
+
+test(
+  'each run of done gets the message and the result as they were, whatever was changed in them',
+  embedded(async ({ open, world }) => {
+    type Count = { count: number }
+    const seen: number[][] = []
+    const mails: OutboxOptions<Tables, Count, Count> = {
+      handle: ({ value }) => ({ count: (value.count += 10) }),
+      done(_, result, { value }) {
+        if (seen.push([result.count++, value.count++]) === 1) failing()
+      },
+    }
+    await send(await open({ outboxes: { mails: mails as never } }), [{ count: 1 } as never])
+    await world.sleep(1000)
+    expect(seen).toEqual([
+      [11, 1],
+      [11, 1],
+    ])
+  }),
+)
+
+test(
+  'a store with a new done opens on a full disk, and requires the done once it has room',
+  embedded(async ({ open, world, events }) => {
+    await (await open()).close()
+    onCommits(() => Promise.reject(noSpace()))
+    const store = await open(new Receiver().options())
+    await world.sleep(3000)
+    vi.restoreAllMocks()
+    await world.sleep(1500)
+    await store.close()
+    expect(events()).toEqual(['log.outbox.unfinished'])
+    const receiver = new Receiver()
+    const rolledBack = await open(receiver.options({ done: undefined }))
+    await send(rolledBack, 'a')
+    await world.sleep(1000)
+    expect([receiver.values, waitingIn(rolledBack), rolledBack.stats().rowCount]).toEqual([
+      '',
+      'a',
+      1,
+    ])
   }),
 )

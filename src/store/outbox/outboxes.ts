@@ -1,14 +1,17 @@
 /** The outboxes of one open store: it checks their names, starts and ends their workers, and discards. */
 import type { Timer } from '../../io/index.ts'
 import { withProcessKeptAlive } from '../../io/index.ts'
-import { invalid } from '../errors.ts'
+import { notStored } from '../appender.ts'
+import { invalid, isNotWritable } from '../errors.ts'
 import type { StoreContext, StoreHost } from '../host.ts'
 import type { Transactor } from '../transactor.ts'
 import { checkOutbox } from '../view.ts'
-import { MESSAGE_ID, outboxTable } from './format.ts'
+import { DONE_TABLE, MESSAGE_ID, outboxTable } from './format.ts'
 import { Lease } from './lease.ts'
 import { watchForOverdue } from './overdue.ts'
 import { Worker } from './worker.ts'
+
+const REQUIRE_DONE_RETRY_MS = 1000
 
 /** By the names of the outboxes that this instance handles. They must see the replay of the log. */
 export function leasesFor({ settings, io, isShared }: StoreHost): ReadonlyMap<string, Lease> {
@@ -22,6 +25,8 @@ export class OpenedOutboxes {
   readonly #leases: ReadonlyMap<string, Lease>
   readonly #workers: Worker[] = []
   #overdueTimer: Timer | null = null
+  #retryTimer: Timer | null = null
+  #isClosed = false
 
   constructor(context: StoreContext, transactor: Transactor, leases: ReadonlyMap<string, Lease>) {
     this.#context = context
@@ -44,6 +49,34 @@ export class OpenedOutboxes {
       if (tables.has(name) || !tables.has(outboxTable(name))) continue
       throw refuse(
         `'${name}' is an outbox in which messages wait. Move it from tables to outboxes, where {} declares it without a handler`,
+      )
+    }
+  }
+
+  /**
+   * Stores which outboxes have a `done` here, so that no instance without one deletes a message from now
+   * on. A store that cannot write must still open. So a failure is reported, and it goes on trying.
+   */
+  async requireDone(isRetry = false): Promise<void> {
+    const { machine, settings, io, report } = this.#context
+    const decide = () => {
+      const stored = machine.state.tables.get(DONE_TABLE)
+      const writes = [...settings.outboxes]
+        .filter(([name, handler]) => handler?.done !== undefined && stored?.get(name) === undefined)
+        .map(([key]) => ({ table: DONE_TABLE, key, text: 'true' }))
+      return writes.length === 0 ? null : { transactions: [{ id: undefined, answer: '', writes }] }
+    }
+    try {
+      if (decide() !== null) await this.#transactor.write(decide)
+    } catch (error) {
+      if (!isNotWritable(error)) throw error
+      const message = `Cannot store that the outboxes of ${settings.label} have a done. That is tried again, and until then an instance without one may handle messages: ${error.message}`
+      if (!isRetry) report({ level: 'error', event: 'log.outbox.unfinished', message })
+      if (this.#isClosed) return
+      // It rejects if the store has stopped, which its next call tells.
+      this.#retryTimer = io.clock.after(
+        REQUIRE_DONE_RETRY_MS,
+        () => void this.requireDone(true).catch(notStored),
       )
     }
   }
@@ -72,6 +105,8 @@ export class OpenedOutboxes {
 
   /** It never rejects. */
   async close(): Promise<void> {
+    this.#isClosed = true
+    this.#retryTimer?.cancel()
     this.#overdueTimer?.cancel()
     if (this.#workers.length === 0) return
     await withProcessKeptAlive(() => Promise.all(this.#workers.map((worker) => worker.close())))

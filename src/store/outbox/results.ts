@@ -9,7 +9,8 @@ import { Wakeup } from '../../io/index.ts'
 import { describeThrown } from '../errors.ts'
 import type { StoreContext } from '../host.ts'
 import type { Transactor } from '../transactor.ts'
-import { copyOf } from './returned.ts'
+import { parseMessageKey } from './format.ts'
+import { textOfResult } from './returned.ts'
 import type { Handler, Message } from './settings.ts'
 
 export const RETRY_MS = { first: 100, max: 30_000 }
@@ -27,9 +28,10 @@ export interface OutboxContext extends StoreContext {
 
 interface Result {
   readonly key: string
-  readonly message: Message
-  /** A frozen copy for `done`. If the result is of no use, this is an Error that says why. */
-  readonly value: unknown
+  /** Each run of `done` gets its own copies of the message and the result, and may change them. */
+  readonly newMessage: () => Message
+  /** The result's JSON. If the result is of no use, this is an Error that says why. */
+  readonly text: string | undefined | Error
   failureCount: number
   dueMs: number
   /** An earlier transaction for it has failed in such a way that it may be stored. */
@@ -79,9 +81,9 @@ export class Results {
     return this.#context.handler.concurrency === 1
   }
 
-  add(key: string, message: Message, returned: unknown): void {
-    const value = copyOf(returned, this.#context.handler)
-    this.#waiting.add({ key, message, value, failureCount: 0, dueMs: 0, mayBeStored: false })
+  add(key: string, newMessage: () => Message, returned: unknown): void {
+    const text = textOfResult(returned, this.#context.handler)
+    this.#waiting.add({ key, newMessage, text, failureCount: 0, dueMs: 0, mayBeStored: false })
     this.#wakeup.wake()
   }
 
@@ -134,7 +136,7 @@ export class Results {
       const text = describeThrown(error)
       const ids = idsByError.get(text) ?? []
       idsByError.set(text, ids)
-      ids.push(result.message.id)
+      ids.push(parseMessageKey(result.key).id)
     }
     await Promise.all(
       results.map((it) => this.#store(it).catch((error: unknown) => onFailure(it, error))),
@@ -152,12 +154,16 @@ export class Results {
 
   async #store(result: Result): Promise<void> {
     const { name, label, handler, transactor, report } = this.#context
-    const { key, message, value } = result
+    const { key, newMessage, text } = result
     const removal = { outbox: name, key, mustBeFirst: this.#isOrdered }
     const outcome = await transactor.removeMessage(removal, (tx) => {
       // An unusable result fails only while its row exists, so that a discard ends the retries.
-      if (value instanceof Error) throw value
-      const returned = handler.done?.(tx, value, message)
+      if (text instanceof Error) throw text
+      const returned = handler.done?.(
+        tx,
+        text === undefined ? text : JSON.parse(text),
+        newMessage(),
+      )
       if (returned instanceof Error) throw returned
       return returned
     })
@@ -169,7 +175,7 @@ export class Results {
     const cause = result.mayBeStored
       ? 'Probably the attempt that seemed to fail has stored it. Otherwise it was discarded, or another instance has handled it too'
       : 'It was discarded, or another instance has handled it too. So done does not get this result'
-    const text = `The message ${message.id} was handled, but is no longer in ${label}. ${cause}`
-    report({ level: 'warn', event: 'log.outbox.orphaned', message: text })
+    const message = `The message ${parseMessageKey(key).id} was handled, but is no longer in ${label}. ${cause}`
+    report({ level: 'warn', event: 'log.outbox.orphaned', message })
   }
 }

@@ -1,6 +1,6 @@
 /** Looks at what a handler has returned, so that a slip in it deletes no message that was not handled. */
 import { describeThrown, invalid } from '../errors.ts'
-import { textOf, valueOf } from '../values.ts'
+import { textOf } from '../values.ts'
 import type { Handler } from './settings.ts'
 
 /** Why the attempt has failed although its handler has not thrown, or null if it has succeeded. */
@@ -11,10 +11,10 @@ export function failureIn(result: unknown): string | null {
 }
 
 /**
- * `done` may run late and several times, so it gets a copy that nobody can change. A result of no use
+ * `done` may run late and several times, so the result is kept as JSON. A result of no use
  * becomes an Error. That keeps the message, but does not repeat `handle`, which may have had its effect.
  */
-export function copyOf(result: unknown, { done }: Handler): unknown {
+export function textOfResult(result: unknown, { done }: Handler): string | undefined | Error {
   try {
     const isPending = (it: unknown): boolean =>
       typeof Reflect.get(Object(it) as object, 'then') === 'function'
@@ -25,7 +25,7 @@ export function copyOf(result: unknown, { done }: Handler): unknown {
     if (Array.isArray(result) && result.some(isPending))
       throw invalid('take the result of handle', 'it is an array of promises. Use Promise.all')
     if (result === undefined || done === undefined) return undefined
-    return valueOf(textOf(result, 'pass the result of handle to done'))
+    return textOf(result, 'pass the result of handle to done')
   } catch (error) {
     // A getter of the result may throw anything.
     return error instanceof Error ? error : new Error(describeThrown(error))

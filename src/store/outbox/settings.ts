@@ -1,8 +1,9 @@
 /** Checks the option `outboxes`. */
 import { isRootPrototype } from '../../base/index.ts'
+import { checkOptions } from '../../machine/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
 import type { OutboxMessage, OutboxOptions, Transaction } from '../contracts.ts'
-import { invalid, refuseUnknown } from '../errors.ts'
+import { invalid } from '../errors.ts'
 import type { AnyTables } from '../view.ts'
 
 const OUTBOX_OPTIONS: OptionNames<OutboxOptions<AnyTables, unknown>> = {
@@ -28,10 +29,10 @@ export interface Handler {
 /** Null for an outbox to which this instance only sends. Throws LogError INVALID. */
 export function handlerOf(name: string, unchecked: unknown): Handler | null {
   const action = `open the outbox '${name}'`
-  refuseUnknown(action, unchecked, OUTBOX_OPTIONS)
+  checkOptions(action, unchecked ?? null, OUTBOX_OPTIONS)
   const options = unchecked as Readonly<Record<string, unknown>>
   const { handle, done } = options
-  // A promise, or an instance of a class that misspells `handle`, has no own keys either.
+  // An instance of a class that misspells `handle` has no own keys either.
   const prototype = Reflect.getPrototypeOf(options)
   const isPlain = prototype === null || isRootPrototype(prototype)
   if (isPlain && Object.keys(options).length === 0) return null

@@ -10,12 +10,12 @@ import type { Timer } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { describeThrown } from '../errors.ts'
 import type { Table } from '../pages/table.ts'
-import { valueOf } from '../values.ts'
-import { needsDone, outboxTable, parseMessageKey } from './format.ts'
+import { DONE_TABLE, LACKS_DONE, needsDone, outboxTable, parseMessageKey } from './format.ts'
 import type { Lease } from './lease.ts'
 import { Results, RETRY_MS } from './results.ts'
 import type { OutboxContext } from './results.ts'
 import { failureIn } from './returned.ts'
+import type { Message } from './settings.ts'
 
 /** No new message starts while so many wait for their deletion, or for a retry. */
 const RESULTS_MAX = 1000
@@ -28,8 +28,6 @@ const SLICE_MS = 10
  * other messages, so this doubles each time, until it has helped.
  */
 const PATIENCE_MS = { first: 3000, max: 300_000 }
-const LACKS_DONE =
-  'Its sender has a done for this outbox, and this program has none, so handle is not called. Run a program with that done, or pass done() {} to do without'
 
 /** A message that this instance has taken, and has not handled yet. */
 interface Task {
@@ -166,28 +164,35 @@ export class Worker {
 
   #start(task: Task, text: string | undefined): void {
     assert(text !== undefined, 'A handler gets only a message that is durable and still waits')
-    const { io, handler } = this.#context
+    const { io, handler, machine, name } = this.#context
     if (this.#retries.delete(task)) this.#runningRetryCount += 1
     else this.#lastTakenKey = task.key
     const stop = new AbortController()
     const { signal } = stop
     const attempt = ++task.attemptCount
-    const message = { ...parseMessageKey(task.key), value: valueOf(text), attempt, signal }
+    const newMessage = (): Message => ({
+      ...parseMessageKey(task.key),
+      value: JSON.parse(text),
+      attempt,
+      signal,
+    })
     const timer = io.clock.after(handler.timeoutMs, () => {
       const problem = `It has run longer than its timeoutMs of ${handler.timeoutMs}`
       this.#onFailure(task, problem)
       stop.abort(new DOMException(problem, 'TimeoutError'))
     })
     this.#running.set(task, { stop, timer })
-    if (handler.done === undefined && needsDone(task.key)) return this.#onFailure(task, LACKS_DONE)
+    const isDoneNeeded = (): boolean =>
+      needsDone(task.key) || machine.state.tables.get(DONE_TABLE)?.get(name) !== undefined
+    if (handler.done === undefined && isDoneNeeded()) return this.#onFailure(task, LACKS_DONE)
     // A handler may return because its signal has fired, so nothing counts after that.
-    new Promise((resolve) => resolve(handler.handle(Object.freeze(message)))).then(
+    new Promise((resolve) => resolve(handler.handle(newMessage()))).then(
       (result) => {
         if (signal.aborted) return
         const problem = failureIn(result)
         if (problem !== null) return this.#onFailure(task, problem)
         this.#end(task)
-        this.#results.add(task.key, message, result)
+        this.#results.add(task.key, newMessage, result)
         if (attempt > 1 && this.#retries.size === 0) this.#patienceMs = PATIENCE_MS.first
       },
       (error: unknown) => {

@@ -63,15 +63,15 @@ async function order(store: Store<Tables>, id: string): Promise<number> {
 }
 
 if (!testsApache) {
-  test('an upgraded store goes on when its cluster becomes Apache Kafka', async ({ annotate }) => {
+  test('a store goes on when its cluster becomes Apache Kafka', async ({ annotate }) => {
     const nodes = await changingNodes()
     await Promise.all(nodes.map((node) => node.start()))
     const brokers = nodes.map(({ bootstrap }) => bootstrap).join()
     const seen: number[] = []
     await using first = await open('shop', brokers, seen)
     await using second = await open('shop', brokers)
-    await using forgotten = await open('forgotten', brokers)
-    await order(forgotten, 'before')
+    await using idle = await open('idle', brokers)
+    await order(idle, 'before')
 
     const numbers: number[] = []
     const stop = new AbortController()
@@ -89,7 +89,6 @@ if (!testsApache) {
         load,
         eventually('orders', () => numbers.length >= wanted || undefined, PATIENCE_MS),
       ])
-    await step('it is upgraded under load', () => flows().then(() => first.upgrade()))
     for (const node of nodes) {
       await step(`node ${node.id} becomes Apache Kafka`, async () => {
         await flows()
@@ -115,10 +114,8 @@ if (!testsApache) {
     const got = await highwater(['store', 'get', 'shop', 'counts', 'ordered', '-b', brokers])
     expect(Number(got.stdout)).toBe(all.length + 1)
 
-    await step('a store that was not upgraded says so, and goes on after it is', async () => {
-      await expect(order(forgotten, 'after')).rejects.toThrow('Call upgrade()')
-      await forgotten.upgrade()
-      expect(await order(forgotten, 'after')).toBe(2)
+    await step('a store that was idle meanwhile goes on too', async () => {
+      expect(await order(idle, 'after')).toBe(2)
     })
     await annotate(`${all.length} orders were numbered, delivered and booked once`)
   })

@@ -9,7 +9,7 @@ import type { StoreSummary } from '../../../src/store/description/index.ts'
 import type { AnyStore, Outbox, OutboxOptions, StoreSettings } from '../../../src/store/index.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { withNode } from '../node.ts'
-import { load } from '../release.ts'
+import { emit, load } from '../release.ts'
 import type { Scene, Story } from '../release.ts'
 
 interface Tables {
@@ -27,6 +27,7 @@ type Name = (typeof NAMES)[number]
 interface Place {
   /** Several instances may write at once. */
   readonly isShared: boolean
+  readonly format: number
   readonly open: (name: Name, settings: Settings) => Promise<Store>
   readonly describe: (name: Name) => Promise<string>
 }
@@ -39,6 +40,7 @@ interface Described {
 
 /** More than one chunk of a snapshot takes. */
 const ROWS = 600
+const DONE_ROW_BYTES = 64 + 'payouts'.length + 'true'.length
 const DESCRIBE_FLAGS = ['--changes', '100', '--format', 'json']
 
 const SENDER: Settings = {
@@ -90,7 +92,8 @@ async function writeHandled({ open }: Place, name: Name): Promise<void> {
     for (let index = 0; index < ROWS; index++) tx.set('cents', `"grüße" 🙂 ${index}`, index)
   })
   await payAll('before')
-  await (name === 'upgraded' ? store.upgrade() : store.snapshot())
+  const { upgrade } = store as { upgrade?: () => Promise<void> }
+  await (name === 'upgraded' && upgrade ? upgrade.call(store) : store.snapshot())
   // This also leaves a released lease after the snapshot. Without one, `ask` would wait for 7 s.
   await payAll('after')
   await store.close()
@@ -111,7 +114,7 @@ async function writeWaiting({ open, isShared }: Place, name: Name): Promise<void
   await Promise.all([pay(store, 'waiting'), pay(rival, 'raced')])
   if (isShared) await rival.close()
   // These share a record.
-  await Promise.all(['read', 'unread'].map((event) => store.transact((tx) => tx.emit(event))))
+  await Promise.all(['read', 'unread'].map((event) => store.transact((tx) => emit(tx, event))))
   await store.close()
 }
 
@@ -122,7 +125,7 @@ async function write(place: Place): Promise<void> {
   }
 }
 
-async function askOne({ open, describe }: Place, name: Name): Promise<object> {
+async function askOne({ open, describe, format }: Place, name: Name): Promise<object> {
   const { version, changes, store: summary } = JSON.parse(await describe(name)) as Described
   const [warnings, delivered, handled] = [[] as string[], [] as unknown[], [] as string[]]
   const onEvent = ({ level, event }: LogEvent) => level === 'info' || warnings.push(event)
@@ -152,7 +155,9 @@ async function askOne({ open, describe }: Place, name: Name): Promise<object> {
     receipts: view.list('receipts').map(({ key, value }) => `${key} ${value}`),
     mails: view.list('mails').map(({ id, value }) => `${id} ${value}`),
   }))
-  const stats = store.stats()
+  const stats = { ...store.stats() }
+  // The release of format 9, the last with `upgrade`, did not store that an outbox has a `done`.
+  if (format === 9 && !('upgrade' in store)) stats.sizeBytes -= DONE_ROW_BYTES
   await store.close()
   const ignoredCount = changes.filter(({ kind }) => kind === 'ignored').length
   return { version, ignoredCount, summary, found, ids, delivered, handled, later, stats, warnings }
@@ -166,6 +171,7 @@ async function inFolder<T>(scene: Scene, work: (place: Place) => Promise<T>): Pr
   const { openStore } = await load(scene, 'embedded')
   return work({
     isShared: false,
+    format: scene.format,
     open: (name, settings) => openStore<Tables>(join(scene.folder, name), settings),
     describe: (name) =>
       scene.command('log', 'describe', join(scene.folder, name), ...DESCRIBE_FLAGS),
@@ -177,6 +183,7 @@ async function onNode<T>(scene: Scene, work: (place: Place) => Promise<T>): Prom
   return withNode(scene, {}, ({ brokers }) =>
     work({
       isShared: true,
+      format: scene.format,
       open: (name, settings) => openStore<Tables>(name, { ...settings, brokers }),
       describe: (name) => scene.command('log', 'describe', name, ...DESCRIBE_FLAGS, '-b', brokers),
     }),

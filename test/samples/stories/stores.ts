@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import type { AnyStore, StoreSettings, TransactionError } from '../../../src/store/index.ts'
 import { withNode } from '../node.ts'
-import { load } from '../release.ts'
+import { emit, load } from '../release.ts'
 import type { Scene, Story } from '../release.ts'
 
 interface Tables {
@@ -22,7 +22,7 @@ function pay(store: AnyStore<Tables>, id: string, cents: number): Promise<unknow
         tx.set('cents', 'ada', left)
         tx.set('cents', id, cents)
         tx.delete('cents', 'erased')
-        tx.emit({ cents })
+        emit(tx, { cents })
         return { left }
       },
       { id, request: { to: 'bank', cents } },

@@ -73,7 +73,7 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
   ],
   [
     '[mixed clusters](../operations/apache-kafka.md)',
-    'Nodes of both form one cluster, and open the same data directories. [A store](../guides/store.md#on-apache-kafka) runs on both, after its `upgrade()`.',
+    'Nodes of both form one cluster, and open the same data directories. [A store](../guides/store.md#on-apache-kafka) runs on both.',
   ],
 ]
 

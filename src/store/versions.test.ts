@@ -1,16 +1,16 @@
-/** Version 2 of the format: how a store gets it, and what it promises without conditional appends. */
+/** How a store of version 1 is migrated, and what version 2 promises with and without conditional appends. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { openStore } from '../embedded/index.ts'
+import { LogError, openStore } from '../embedded/index.ts'
 import { versionOf } from '../machine/index.ts'
 import type { LogRecord } from '../machine/index.ts'
-import { moveToCluster, moveToDirectory } from '../replicated/index.ts'
+import { moveToCluster, moveToDirectory, ReplicatedMachine } from '../replicated/index.ts'
 import { describeLog, findLog } from '../replicated/inspect/index.ts'
-import { actAsApacheKafka, failureOf } from '../replicated/log-world.fixture.ts'
+import { actAsApacheKafka } from '../replicated/log-world.fixture.ts'
 import { Reader } from '../replicated/partition/reader.ts'
 import { Writer } from '../replicated/partition/writer.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { findLostRecords } from './description/index.ts'
-import { parseRecord, STORE_VERSIONS } from './format.ts'
+import { hashesOf, parseRecord, STORE_VERSIONS } from './format.ts'
 import { isStoreRecord } from './revisions.ts'
 import {
   add,
@@ -42,62 +42,113 @@ async function race(stores: readonly TestStore[], count: number): Promise<number
 
 const upTo = (last: number) => Array.from({ length: last }, (_, index) => index + 1)
 
-test.for([embedded, replicated])('a store that is %o changes its format only at upgrade()', (run) =>
-  run(async ({ open, events }) => {
-    await (await open()).close()
-    const store = await open()
-    await store.transact(add('a', 1), { id: 'first', request: null })
-    const before = await lastRecordOf(store)
-    expect(versionOf(before)).toBe(STORE_VERSIONS.first)
-    expect(String(before.value)).toMatch(/^\{"writer":"\w{16}","after":"[^"]+","fill":/)
-    await store.upgrade()
-    const { end } = store.log
-    await store.upgrade()
-    expect(store.log.end).toBe(end)
-    await store.transact(add('a', 1))
-    const after = await lastRecordOf(store)
-    expect(versionOf(after)).toBe(STORE_VERSIONS.second)
-    expect(parseRecord(after.value).revision).toBe(before.offset)
-    await store.close()
-    const again = await open()
-    expect(await again.transact(add('a', 1), { id: 'first', request: null })).toBe(1)
-    expect([centsOf(again, 'a'), events()]).toEqual([2, []])
-  })(),
+const FIRST = {
+  version: 'first',
+  transactions: [{ ...hashesOf('first', null), result: 1, writes: [['cents', 'a', 1]] }],
+} as const
+
+test.for([embedded, replicated])(
+  'a new store that is %o has version 2 from its first record',
+  (run) =>
+    run(async ({ open }) => {
+      const store = await open()
+      expect([versionOf(await lastRecordOf(store)), store.log.end]).toEqual([
+        STORE_VERSIONS.second,
+        2,
+      ])
+    })(),
+)
+
+test.for([embedded, replicated, onApacheKafka])(
+  'a store of version 1 that is %o is migrated by the first writer, and not by a reader',
+  (run) =>
+    run(async ({ open, storeEarlier, events }) => {
+      await storeEarlier(FIRST)
+      const reader = await open({ readOnly: true })
+      const before = await lastRecordOf(reader)
+      expect([versionOf(before), centsOf(reader, 'a')]).toEqual([STORE_VERSIONS.first, 1])
+      await (await open()).close()
+      const store = await open()
+      expect(store.log.end).toBe(before.offset + 2)
+      expect(await store.transact(add('a', 1), { id: 'first', request: null })).toBe(1)
+      await store.transact(add('a', 1))
+      const after = await lastRecordOf(store)
+      expect(versionOf(after)).toBe(STORE_VERSIONS.second)
+      expect(parseRecord(after.value).revision).toBe(before.offset)
+      await reader.sync()
+      expect([centsOf(reader, 'a'), events()]).toEqual([2, []])
+    })(),
 )
 
 test(
-  'instances and their subscribers go on through an upgrade, and no transaction is lost or repeated',
-  replicated(async ({ open, world, events }) => {
+  'instances migrate a store at once, while a subscriber goes on',
+  replicated(async ({ open, storeEarlier, world, events }) => {
     const seen: unknown[] = []
-    const stores = [await open(), await open(), await open()]
+    await storeEarlier({ version: 'first' })
     const reader = await open({
       readOnly: true,
       subscribers: { all: ({ writes }) => void seen.push(writes[0]?.value) },
     })
-    const racing = race(stores, 20)
-    await stores[0]?.transact(add('b', 0))
-    await stores[0]?.upgrade()
-    expect(await racing).toEqual(upTo(60))
+    await storeEarlier(FIRST)
+    const stores = await Promise.all([open(), open(), open(), open()])
+    expect(await race(stores, 10)).toEqual(upTo(41).slice(1))
     await world.sleep(1_000)
-    expect(seen.filter((it) => it !== 0)).toEqual(upTo(60))
-    expect([centsOf(reader, 'a'), events()]).toEqual([60, []])
+    expect([seen, centsOf(reader, 'a'), events()]).toEqual([upTo(41), 41, []])
   }),
 )
 
 test(
-  'a store of version 1 whose leader has become Apache Kafka is read, and asks for upgrade()',
+  'a store of version 1 opens where nothing can be written, and is migrated by its first write',
+  replicated(async ({ open, storeEarlier, world }) => {
+    await storeEarlier(FIRST)
+    await (await open({ readOnly: true })).close()
+    const refusal = new LogError('UNAVAILABLE', 'no room', undefined, false)
+    const upgrade = vi.spyOn(ReplicatedMachine.prototype, 'upgrade')
+    upgrade.mockImplementation(() => world.sleep(60_000).then(() => Promise.reject(refusal)))
+    const store = await Promise.race([
+      open(),
+      world.sleep(10_000).then(() => Promise.reject(refusal)),
+    ])
+    expect([centsOf(store, 'a'), await answerOf(store.transact(add('a', 1)))]).toEqual([
+      1,
+      'UNAVAILABLE',
+    ])
+    upgrade.mockRestore()
+    expect(await store.transact(add('a', 1))).toBe(2)
+    expect(versionOf(await lastRecordOf(store))).toBe(STORE_VERSIONS.second)
+  }),
+)
+
+test(
+  'instances go on when their leader becomes Apache Kafka, and need one producer for that',
   replicated(async ({ open }) => {
     const running = await open()
     await running.transact(add('a', 1))
     actAsApacheKafka()
-    const opened = await open()
-    for (const store of [running, opened]) {
-      const { code, mayBeStored, message } = await failureOf(store.transact(add('a', 1)))
-      expect([code, mayBeStored, centsOf(store, 'a')]).toEqual(['UNSUITABLE', false, 1])
-      expect(message).toContain('Call upgrade()')
-    }
-    const [, sum] = await Promise.all([opened.upgrade(), opened.transact(add('a', 1))])
-    expect([sum, await running.transact(add('a', 1))]).toEqual([2, 3])
+    expect(await race([running, await open()], 2)).toEqual([2, 3, 4, 5])
+    const send = vi.spyOn(NodeConnection.prototype, 'send')
+    await race([running], 5)
+    expect(send.mock.calls.map(([{ name }]) => name).join()).not.toContain('InitProducerId')
+  }),
+)
+
+test(
+  'a transaction that arrives after an erasure leaves nothing of the erased row in the log',
+  replicated(async ({ open, world }) => {
+    const [eraser, slow] = [await open(), await open()]
+    await eraser.transact((tx) => tx.set('things', 'ada', 'Elm Street'))
+    await slow.sync()
+    const { promise: erased, resolve } = Promise.withResolvers<void>()
+    onNextRecord((commit) => erased.then(commit))
+    const late = slow.transact((tx) => tx.set('things', 'copy', tx.get('things', 'ada') ?? null))
+    await world.sleep(50)
+    await eraser.transact((tx) => tx.delete('things', 'ada'))
+    await eraser.erase({ dropAnswers: true })
+    resolve()
+    await late
+    const log = slow.log as unknown as { read(offset: number): Promise<LogRecord[]> }
+    const text = (await log.read(slow.log.start)).map(({ value }) => String(value)).join()
+    expect([text.includes('"copy",null'), text.includes('Elm')]).toEqual([true, false])
   }),
 )
 
@@ -206,9 +257,6 @@ test.for(['Highwater', 'Apache Kafka'])('a store moves to %s and back', (broker)
     const shared = await open({ create: false })
     expect(await race([shared, await open()], 3)).toEqual([2, 3, 4, 5, 6, 7])
     await shared.transact(add('b', 1))
-    expect(versionOf(await lastRecordOf(shared))).toBe(
-      broker === 'Highwater' ? STORE_VERSIONS.first : STORE_VERSIONS.second,
-    )
     await moveToDirectory({ client: world.client(), name: 'log', io, path: '/second' })
     expect(await (await openAt('/second')).transact(add('a', 1))).toBe(8)
   })(),
