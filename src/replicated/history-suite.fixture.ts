@@ -246,7 +246,7 @@ export const HISTORY_STORIES: Readonly<Record<string, (place: Place) => Promise<
       expect(await codeOf(allOf(list.changes({ from })))).toBe('INVALID')
       expect(await codeOf(list.openReader('x', { from }))).toBe('INVALID')
     }
-    expect(() => list.changes(0 as never)).toThrow('need an object')
+    expect(() => list.changes(0 as never)).toThrow('must be an object')
     expect(await codeOf(allOf(list.changes({ from: 2 })))).toBe('OUT_OF_RANGE')
     for (const options of [{ after: 0 }, { after: {} }, { after: null, from: 0 }] as never[]) {
       expect(await codeOf(list.openReader('x', options))).toBe('INVALID')

@@ -74,7 +74,8 @@ test(
     }
     await reader.waitFor(({ items }) => items.length === 40)
     await world.sleep(20_000)
-    expect(await endsOf(world, 'manifests')).toEqual({ start: 2, end: 4 })
+    // Each manifest lies between two lists of the state's fields.
+    expect(await endsOf(world, 'manifests')).toEqual({ start: 7, end: 12 })
     expect(await endsOf(world, 'chunks')).toEqual({ start: 2, end: 4 })
     expect([writer.log.start, world.events]).toEqual([30, []])
   }),
@@ -155,7 +156,7 @@ test(
     expect((await world.openList()).state.items).toEqual(['a', 'b'])
     expect(world.events).toMatchObject([{ event: 'log.snapshot.damaged' }])
     for (const item of ['c', 'd']) await commitAndSnapshot(item)
-    expect([list.log.start, await endsOf(world, 'manifests')]).toEqual([3, { start: 2, end: 4 }])
+    expect([list.log.start, await endsOf(world, 'manifests')]).toEqual([3, { start: 9, end: 16 }])
   }),
 )
 

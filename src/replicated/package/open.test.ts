@@ -2,7 +2,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startCluster } from '../../testing/index.ts'
 import { failureOf } from '../log-world.fixture.ts'
 import { openLog, openStateMachine } from './index.ts'
-import type { LogEvent } from './index.ts'
 
 /** The signal has fired, so nothing connects. */
 const options = { brokers: '127.0.0.1:9092', signal: AbortSignal.abort() }
@@ -19,28 +18,24 @@ test.each([
   expect([code, message]).toEqual(['INVALID', expect.stringContaining(text)])
 })
 
-test('openLog warns of an option that only the embedded log has', async () => {
-  const events: LogEvent[] = []
-  const given = { ...options, segmentBytes: 1024, onEvent: (it: LogEvent) => events.push(it) }
-  expect((await failureOf(openLog('log', given))).code).toBe('ABORTED')
-  expect(events).toMatchObject([{ message: expect.stringContaining("'segmentBytes'") }])
+test('openLog takes an option that tunes the embedded log, and refuses one that would delete', async () => {
+  const open = (more: object) => failureOf(openLog('log', { ...options, ...more }))
+  expect((await open({ segmentBytes: 1024 })).code).toBe('ABORTED')
+  expect((await open({ retentionMs: 1 })).message).toContain("no option 'retentionMs'")
 })
 
-test('a reader without rules checks its options, and warns of those that need rules', async () => {
-  const events: LogEvent[] = []
+test('a reader without rules checks its options, and refuses those that need rules', async () => {
   const open = (more: object) =>
     failureOf(
       openStateMachine('log', {
         ...options,
         readOnly: true,
-        onEvent: (it) => events.push(it),
         ...more,
       }),
     )
   expect((await open({ skip: 3 })).message).toContain('skip must be')
   expect((await open({ changeFormat: {} })).message).toContain('changeFormat must be')
-  expect((await open({ keepChangesMs: 1 })).code).toBe('ABORTED')
-  expect(events).toMatchObject([{ message: expect.stringContaining("'keepChangesMs'") }])
+  expect((await open({ keepChangesMs: 1 })).message).toContain("no option 'keepChangesMs'")
 })
 
 test(
