@@ -81,6 +81,8 @@ export interface LogBounds {
 export interface SourceFile {
   /** Changes whenever the content may have. It means something only to the same {@link Source}. */
   readonly version: string
+  /** Logs whose copies hold erased records, unless the archive has a file of this name already. */
+  readonly outdates?: readonly string[]
   /** The content as of the reading, whole or in chunks. Call it before the next reading. */
   read(): Promise<Buffer> | AsyncIterable<Buffer>
 }

@@ -12,6 +12,11 @@ export function noRetentionFileOf(topicId: string): string {
   return NO_RETENTION_FOLDER + topicId
 }
 
+/** An empty file, which says that the point's copy of the topic was begun after that erasure. */
+export function erasureFileOf(topicId: string, token: string): string {
+  return `erasure/${topicId}/${token}`
+}
+
 export interface ArchivedPartition extends TopicPartition {
   readonly topicId: string
 }

@@ -6,6 +6,7 @@ export {
   STAMPS_KEY,
   stampsIn,
 } from './archiver.ts'
+export { erasuresIn, erasuresOf, ERASURES_KEY, formatErasures } from './erasures.ts'
 export { formatIdReservation, idReservationsIn, RESERVED_IDS_KEY } from './schema-ids.ts'
 export type { IdReservation } from './schema-ids.ts'
 export { brokerConfig, brokerConfigNames, brokerConfigs } from './configs/broker/broker-configs.ts'

@@ -47,6 +47,7 @@ import { makeCoordinators } from './coordinators.ts'
 import { httpAddress, serverSettings } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { ConsoleUsers } from './console-users.ts'
+import { ErasureMarks } from './erasure-marks.ts'
 import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import { RemovalFlushes } from './cluster/removal-flushes.ts'
@@ -330,6 +331,7 @@ function makeBroker(
     shareStateClient: shareStates,
     isUnreachable: (brokerId) => watch.isLost(brokerId),
     wasRecentlyFenced: (brokerId) => watch.hasJustLeft(brokerId),
+    erasureMarks: new ErasureMarks(core, controller),
   }
 }
 

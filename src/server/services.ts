@@ -12,7 +12,7 @@ import type {
   TransactionVerifier,
 } from '../partition-leader/index.ts'
 import type { LogManager, ReadCache } from '../log/index.ts'
-import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
+import type { BrokerSettings, MetadataImage, SettingFailure } from '../metadata/index.ts'
 import type {
   AddRaftVoterRequest,
   AddRaftVoterResponse,
@@ -160,6 +160,8 @@ export interface Broker extends NodeServices {
    * True for a broker that was fenced a moment ago. Metadata responses still list such a broker.
    */
   wasRecentlyFenced(brokerId: number): boolean
+  /** Tells the backup of compacted topics that this broker has erased. Null: that has worked. */
+  readonly erasureMarks: { add(topicIds: readonly string[]): Promise<SettingFailure | null> }
 }
 
 /**

@@ -24,6 +24,7 @@ const NOT_NEEDED_HERE = [
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'backup.archive.begun',
+  'backup.archive.erasures',
   'backup.archive.stamps',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',

@@ -104,6 +104,14 @@ export class FollowedLog implements Job {
     this.#wasUnwatched = this.archived.extents.length > 0
   }
 
+  /** Between two readings. The next one copies the log from its start. */
+  dropCopy(): void {
+    this.archived = emptyLog(this.archived.start)
+    this.holes.fitTo(this.archived)
+    this.#renewal = this.#tail = this.#filling = null
+    this.generation++
+  }
+
   /**
    * Puts other extents in the place of some, between two rounds.
    *

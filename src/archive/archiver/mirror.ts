@@ -158,6 +158,7 @@ export class Mirror {
     this.#behind.clear()
     this.#fetched = []
     if (wasAway) for (const log of this.#logs.values()) log.noteAbsence()
+    this.#dropOutdated(reading)
     for (const [name, bounds] of reading.logs) {
       if (bounds === null) {
         if (isSure) this.#readingDoubts.push(`The log ${name} cannot be reached.`)
@@ -244,6 +245,17 @@ export class Mirror {
     this.#logs.set(name, log)
     this.#touched.add(log)
     return log
+  }
+
+  /** The file enters the same point, so the next writer knows whether this has happened. */
+  #dropOutdated({ files }: Reading): void {
+    for (const [name, { outdates }] of files) {
+      if (outdates === undefined || this.#files.has(name)) continue
+      for (const log of outdates.flatMap((it) => this.#logs.get(it) ?? [])) {
+        log.dropCopy()
+        this.#touched.add(log)
+      }
+    }
   }
 
   #dropMissing({ logs }: Reading): void {

@@ -14,7 +14,13 @@ import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../proto
 import type { BatchHeader } from '../../records/index.ts'
 import { CLIENT_SOFTWARE } from '../../rpc/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
-import { METADATA_FILE, NO_RETENTION_FOLDER, noRetentionFileOf } from '../names.ts'
+import {
+  erasureFileOf,
+  logNameOf,
+  METADATA_FILE,
+  NO_RETENTION_FOLDER,
+  noRetentionFileOf,
+} from '../names.ts'
 import { readBounds } from './bounds.ts'
 import { Brokers, refusalBy } from './brokers.ts'
 import type { Reason } from './brokers.ts'
@@ -71,7 +77,7 @@ export class ClusterSource implements Source {
     const confirmed = doubts.length === 0 ? await this.#confirm(view) : view
     if (typeof confirmed === 'string') doubts.push(confirmed)
     // The later metadata has all that the records rely on, such as the blocks of producer ids.
-    const { version } = typeof confirmed === 'string' ? view : confirmed
+    const { version, topics } = typeof confirmed === 'string' ? view : confirmed
     const file = { version: String(version), read: () => this.#metadataFile(version) }
     const files = new Map<string, SourceFile>([
       [METADATA_FILE, file],
@@ -79,6 +85,12 @@ export class ClusterSource implements Source {
     ])
     for (const [topicId, { hasRetention }] of view.topics) {
       if (!hasRetention) files.set(noRetentionFileOf(topicId), EMPTY_FILE)
+    }
+    for (const [topicId, { name: topic, leaders, erasures }] of topics) {
+      for (const token of erasures) {
+        const outdates = leaders.map((_, partition) => logNameOf({ topic, topicId, partition }))
+        files.set(erasureFileOf(topicId, token), { ...EMPTY_FILE, outdates })
+      }
     }
     // While the metadata stays the same, leader epochs tell whether a log has gone back.
     return { version: file.version, doubts, logs, files }

@@ -1,5 +1,5 @@
 /** What the source needs of the metadata, as plain data that can pass to another thread. */
-import { endpointOf, isRestoring, topicSettings } from '../../metadata/index.ts'
+import { endpointOf, erasuresIn, isRestoring, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { logNameOf } from '../names.ts'
 import type { ArchivedPartition } from '../names.ts'
@@ -17,6 +17,8 @@ interface TopicView {
   readonly name: string
   readonly tombstoneMs: number | null
   readonly hasRetention: boolean
+  /** A token for each broker's last erasure of it. */
+  readonly erasures: readonly string[]
   /** Its owner allows unclean elections. */
   readonly mayBeCut: boolean
   /** By partition, like `epochs`. -1: no leader. */
@@ -39,6 +41,7 @@ export function viewOf(
   listenerName: string,
 ): Omit<ClusterView, 'version'> {
   const views = new Map<string, TopicView>()
+  const erasuresOf = erasuresIn(configs)
   for (const { id, name, partitions } of topics) {
     const own = configs.ofTopic(name)
     // Nobody can read a topic that is being restored, and its records are in a backup already.
@@ -49,6 +52,7 @@ export function viewOf(
       name,
       tombstoneMs: cleanupCompact ? deleteRetentionMs : null,
       hasRetention: config.cleanupDelete && (config.retentionMs >= 0 || config.retentionBytes >= 0),
+      erasures: cleanupCompact ? erasuresOf(id) : [],
       mayBeCut: uncleanLeaderElection,
       leaders: partitions.map(({ leader }) => leader),
       epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),

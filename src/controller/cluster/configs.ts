@@ -12,6 +12,7 @@ import {
   RESERVED_IDS_KEY,
   RESTORE_KEY,
   SHARE_VERSION,
+  ERASURES_KEY,
   STAMPS_KEY,
 } from '../../metadata/index.ts'
 import type { ConfigResource, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
@@ -76,6 +77,7 @@ const MARKS: readonly string[] = [
   RESERVED_IDS_KEY,
   RESTORE_KEY,
   STAMPS_KEY,
+  ERASURES_KEY,
   'backup.archive.begun',
   'retention.suspended',
 ]

@@ -12,6 +12,7 @@ export const eraseRecords = defineHandler(EraseRecordsApi, {
   authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'DELETE')),
   async handle(broker, { topics }, { authorizeTopic }) {
     const erasures = new Map<string, Erasure>()
+    const compactedIds = new Set<string>()
     try {
       for (const { name: topic, partitions } of topics) {
         const errorCode =
@@ -25,15 +26,24 @@ export const eraseRecords = defineHandler(EraseRecordsApi, {
           if (erasures.has(name)) return { errorCode: errorCodes.INVALID_REQUEST }
           const log = (await broker.logs.get(topic, partition)?.open()) ?? null
           erasures.set(name, { topic, partition, log, start, end })
+          if (log?.config.cleanupCompact) compactedIds.add(image.id)
         }
       }
       if (erasures.size > 0) await broker.logs.eraser.erase([...erasures.values()])
-      return { errorCode: errorCodes.NONE }
+      const failure = compactedIds.size > 0 && (await broker.erasureMarks.add([...compactedIds]))
+      if (!failure) return { errorCode: errorCodes.NONE }
+      return refusal(
+        failure.isRetriable,
+        `Cannot tell the backup of the erasure: ${failure.reason}`,
+      )
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      const mayPass = ['BUSY', 'CLOSED', 'TOO_MANY_FILES'].includes(error.code)
-      const errorCode = mayPass ? errorCodes.REPLICA_NOT_AVAILABLE : errorCodes.POLICY_VIOLATION
-      return { errorCode, errorMessage: error.message }
+      return refusal(['BUSY', 'CLOSED', 'TOO_MANY_FILES'].includes(error.code), error.message)
     }
   },
 })
+
+function refusal(mayPass: boolean, errorMessage: string) {
+  const errorCode = mayPass ? errorCodes.REPLICA_NOT_AVAILABLE : errorCodes.POLICY_VIOLATION
+  return { errorCode, errorMessage }
+}

@@ -88,6 +88,12 @@ export const backupConfigs = {
     importance: 'LOW',
     doc: 'The cluster sets this when it has begun an archive, so that an empty store counts as a failure, such as a folder that is not mounted. Delete it to let the cluster begin a new archive there.',
   }),
+  'backup.archive.erasures': text('', {
+    ...OWN,
+    update: 'per-broker',
+    importance: 'LOW',
+    doc: 'A broker sets this when it has erased a compacted topic, so that the backup copies that topic anew. Do not change it.',
+  }),
   'backup.archive.stamps': text('', {
     ...OWN,
     update: 'per-broker',
