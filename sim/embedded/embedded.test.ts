@@ -101,6 +101,12 @@ describe('the checks report', () => {
     expect(() => shadow.opened(state)).toThrow(new RegExp(`^${checker}: `))
   })
 
+  test('a state machine that loses what a read-only program has shown', () => {
+    const shadow = new MachineShadow()
+    shadow.shown([shadow.trying()])
+    expect(() => shadow.opened([])).toThrow(/^lost: /)
+  })
+
   test('a log that is damaged while its program is down', async () => {
     const found = new Set<string>()
     for (const seed of [1, 2, 3, 4]) {

@@ -8,6 +8,8 @@ export class MachineShadow {
   #known: readonly number[] = []
   /** The changes that may follow, in the order of their calls. */
   #tried: number[] = []
+  /** The longest state that a read-only program has shown. It must stay too. */
+  #shown: readonly number[] = []
   #nextNumber = 0
 
   /** Returns the number of a new change. From now on it may appear in the state. */
@@ -41,9 +43,15 @@ export class MachineShadow {
     }
   }
 
+  shown(state: readonly number[]): void {
+    this.checkHas(state, this.#shown.slice(0, state.length))
+    if (state.length > this.#shown.length) this.#shown = [...state]
+  }
+
   /** Checks the state of a machine that was just opened, and adopts it. */
   opened(state: readonly number[]): void {
     this.checkHas(state, this.#known)
+    this.checkHas(state, this.#shown)
     let earlier = -1
     for (const number of state.slice(this.#known.length)) {
       if (number <= earlier || !this.#tried.includes(number)) {

@@ -58,7 +58,6 @@ export class Program {
   async #open(): Promise<Log | null> {
     const { segmentBytes, flushMs, compression, journalBytes, blockingFlush } = this.#profile
     const { io } = this.#process
-    const losses: string[] = []
     try {
       const log = await openLog(PATH, {
         io,
@@ -67,20 +66,16 @@ export class Program {
         compression,
         journalBytes,
         blockingFlush,
-        onEvent: ({ level, event, message }) => {
-          this.#process.world.note(`program: ${event}`)
-          // The warning is about the log's start, which an interrupted trim may leave in doubt.
-          if (event === 'log.lost' && level === 'error') losses.push(message)
-        },
+        onEvent: ({ event }) => this.#process.world.note(`program: ${event}`),
       })
       this.#process.afterStep = () => (log as OpenedLog).checkInvariants()
       this.#shadow.opened(log.start, log.end)
-      // No fault of this simulation takes a flushed record, so a false alarm fails it too.
-      if (losses.length > 0) fail('lost', losses.join('; '))
       // Opening the log flushes what recovery has kept.
       this.#shadow.durable(log.end)
       return log
     } catch (error) {
+      // No fault of this simulation takes a flushed record, so a false alarm fails it too.
+      if (error instanceof LogError && error.code === 'CORRUPT') fail('lost', error.message)
       this.#troubled(error)
       return null
     }

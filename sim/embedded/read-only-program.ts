@@ -7,19 +7,23 @@ import type { SimProcess } from '../index.ts'
 import type { State } from '../releases.ts'
 import { Violation } from '../violation.ts'
 import type { MachineLife } from './machine-program.ts'
+import type { FaultKind } from './profile.ts'
 import { PATH } from './trouble.ts'
 
-const WRITES = /^(write|make|rename|remove|sync|lock|openDirect)/
+const WRITES = /^(write|make|rename|remove|lock|openDirect)/
+/** The writer removes the records of a commit that has failed, and a failed fsync leaves none durable. */
+const FAILS_COMMITS: readonly FaultKind[] = ['writeError', 'syncError', 'noSpace']
 
 /** Runs until the process is killed. */
 export async function runReadOnly(life: MachineLife): Promise<void> {
   const { process, profile, shadow, releases, prng } = life
   const io = { ...process.io, disk: diskThatOnlyReads(process) }
   const pause = () => sleep(io.clock, 5 + prng.float() * 10 * profile.thinkMs)
+  const mayFailCommits =
+    Boolean(life.machine.wayBack) || profile.faultKinds.some((kind) => FAILS_COMMITS.includes(kind))
   for (;;) {
     await pause()
-    // It may see changes that a crash takes back, so its results do not count.
-    const release = releases.drawReadOnly(prng, { isUnconfirmed: true })
+    const release = releases.drawReadOnly(prng, { isUnconfirmed: mayFailCommits })
     let { known } = shadow
     let list: ReadOnlyStateMachine<State> | undefined
     try {
@@ -27,6 +31,7 @@ export async function runReadOnly(life: MachineLife): Promise<void> {
       list = await openStateMachine(PATH, { ...release, io, onEvent, readOnly: true })
       do {
         shadow.checkHas(list.state.ids, known)
+        if (!mayFailCommits) shadow.shown(list.state.ids)
         releases.checkState(list)
         life.count('read-only states')
         await pause()
@@ -41,6 +46,7 @@ export async function runReadOnly(life: MachineLife): Promise<void> {
       if (`${error.code} ${error.message}`.includes('NOT_FOUND') && known.length === 0) continue
       // Until the writer has recovered the log, and when it has cut off what this one has seen.
       if (profile.faults > 0 && ['BUSY', 'CORRUPT', 'OUT_OF_RANGE'].includes(error.code)) continue
+      if (error.code === 'FAILED' && profile.faultKinds.includes('syncError')) continue
       throw error
     } finally {
       await list?.close()

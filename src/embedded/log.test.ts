@@ -101,6 +101,19 @@ describe('append to an embedded log', () => {
     expect(log.end).toBe(0)
   })
 
+  test('refuses a field that it would drop from a record, and takes a record that was read', async () => {
+    await open()
+    expect(() => log.append({ value: 'a', timestamp: 5 } as never)).toThrow("mean 'timestampMs'?")
+    await Promise.all(['a', 'b'].map(log.commit, log))
+    await log.commitAll(await log.read(0))
+    expect(await values()).toEqual(['a', 'b', 'a', 'b'])
+  })
+
+  test('refuses a snapshot hook that lacks a part', async () => {
+    const snapshot = { everyByte: 100, take() {} } as never
+    await expect(open(path, { snapshot })).rejects.toThrow("mean 'everyBytes'?")
+  })
+
   test('read, iterate and tail refuse a maxBytes of NaN', async () => {
     await open()
     log.append('a')

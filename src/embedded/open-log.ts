@@ -24,7 +24,13 @@ import type { LogParts } from './log.ts'
 import type { Loss } from './losses/inspect.ts'
 import { checkBeforeRecovery, checkWithoutLock, finishAcceptance } from './losses/opening.ts'
 import { isMachineDirectory } from './machine/fingerprint-file.ts'
-import { configOf, ENGINE_OPTIONS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
+import {
+  checkSnapshotHook,
+  configOf,
+  ENGINE_OPTIONS,
+  journalOptionsOf,
+  OPEN_OPTIONS,
+} from './options.ts'
 import { adaptDisk, anchorDisk, machineIo } from './program-io.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
@@ -86,6 +92,7 @@ export function validateOpenArguments(
     options,
     options?.readOnly ? { ...known, durable: true } : known,
   )
+  checkSnapshotHook(options.snapshot)
   for (const name of ['readOnly', 'durable']) {
     const value: unknown = Reflect.get(options, name) ?? false
     if (typeof value === 'boolean') continue

@@ -24,7 +24,7 @@ export interface StoreOptions<Tables, Event = unknown>
   readonly acceptLossFrom?: number | undefined
   /**
    * Opens the store without a lock and without subscribers, and writes nothing. Its rows change only
-   * during `sync`, and may include the transactions that the writer is just flushing.
+   * during `sync`.
    */
   readonly readOnly?: boolean | undefined
 }

@@ -1,7 +1,7 @@
 /** Checks the options of `openLog`, and translates them into the storage engine's configuration. */
 import { LOG_CONFIG_DEFAULTS, LogError } from '../log/index.ts'
 import type { LogConfig, LogManagerOptions } from '../log/index.ts'
-import { DEFAULTS } from '../machine/index.ts'
+import { checkOptions, DEFAULTS } from '../machine/index.ts'
 import type { OpenLogOptions } from '../machine/index.ts'
 
 export const OPEN_OPTIONS: Readonly<Record<keyof OpenLogOptions, true>> = {
@@ -92,6 +92,15 @@ export function journalOptionsOf(
   // then.
   const journalEntryBytesMax = Math.min(JOURNAL_ENTRY_BYTES_MAX, journalBytes / 16)
   return { journalBytes, journalEntryBytesMax, blockingFlush }
+}
+
+/** Throws LogError INVALID. */
+export function checkSnapshotHook(hook: OpenLogOptions['snapshot']): void {
+  if (hook === undefined) return
+  if (typeof hook?.everyBytes === 'number' && typeof hook.take === 'function') return
+  // A hook may have state of its own, so its names count only when it lacks something.
+  checkOptions('use the option snapshot', hook, { everyBytes: true, take: true })
+  throw invalidOptionError('snapshot', 'incomplete', 'the number everyBytes and the function take')
 }
 
 type NumberOption =

@@ -1,6 +1,6 @@
 /** Checks arguments at run time. Many tests are JavaScript, and an ignored typo would let them pass. */
 import { inspect } from 'node:util'
-import { parseDuration } from '../base/index.ts'
+import { optionsProblem, parseDuration } from '../base/index.ts'
 import type { Duration } from './api/cluster.ts'
 import { TestClusterError } from './errors.ts'
 
@@ -58,11 +58,13 @@ export function checkFields(
   fields: object,
   rules: Readonly<Record<string, Rule>>,
 ): void {
-  const names = (): string => Object.keys(rules).join(', ')
-  if (!object.test(fields)) throw invalid(what, fields, `an object: { ${names()} }`)
-  for (const [name, value] of Object.entries(fields)) {
-    const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
-    if (rule === undefined) throw invalid(what, name, `one of ${names()}`)
+  if (!object.test(fields))
+    throw invalid(what, fields, `an object: { ${Object.keys(rules).join(', ')} }`)
+  const problem = optionsProblem(fields, rules)
+  if (problem !== null)
+    throw new TestClusterError('INVALID_ARGUMENT', `Cannot use ${what}: ${problem}`)
+  for (const [name, rule] of Object.entries(rules)) {
+    const value: unknown = Reflect.get(fields, name)
     if (value !== undefined) check(`'${name}' in ${what}`, value, rule)
   }
 }

@@ -105,7 +105,7 @@ test('a client that does not speak Kafka is disconnected, and the cluster goes o
 })
 
 test.each([
-  [{ broker: 1 }, "found 'broker', wanted one of brokers,"],
+  [{ broker: 1 }, "no option 'broker'. Did you mean 'brokers'?"],
   [{ brokers: 0 }, 'found 0, wanted a whole number from 1 to 26'],
   [{ topics: 'orders' }, 'wanted an array of names'],
   [{ topics: { orders: { replicationFactor: 4 } } }, 'INVALID_REPLICATION_FACTOR'],

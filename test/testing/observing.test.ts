@@ -25,7 +25,7 @@ test('seeded records come back as text, JSON or bytes', async () => {
   await expect(orders.values({ as: 'json' })).rejects.toThrow('offset 0 of partition 0')
   await expect(orders.values({ partition: 2 })).rejects.toThrow('from 0 to 1')
   await expect(orders.seed([{ n: 1 } as never])).rejects.toThrow(
-    "found 'n', wanted one of key, value",
+    "no option 'n'. It takes key, value",
   )
 })
 

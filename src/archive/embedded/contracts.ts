@@ -51,7 +51,7 @@ export interface RestoreOptions extends ArchiveOptions {
   /**
    * Leaves out the records and snapshots that are damaged or missing in the store. The result names
    * them. `openStateMachine` does not replay across such a gap: restore an earlier point, or read the
-   * log with `openLog`.
+   * log with `openLog` and `readOnly`.
    */
   readonly skipDamaged?: boolean
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void

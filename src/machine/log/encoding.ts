@@ -4,6 +4,7 @@
 import { LogError } from '../../log/index.ts'
 import { buildBatch, RecordsError } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
+import { checkOptions } from '../check-options.ts'
 
 /** The global `Buffer` is a getter, which each commit would otherwise call. */
 const NodeBuffer = Buffer
@@ -19,6 +20,9 @@ export interface RecordParts {
   /** Default: now. */
   readonly timestampMs?: number
 }
+
+/** `offset` is ignored, so that a record which was read can be appended to another log. */
+const RECORD_FIELDS = { key: true, value: true, headers: true, timestampMs: true, offset: true }
 
 /** A plain value, or a record with key, headers or timestamp. */
 export type RecordInput = Bytes | RecordParts
@@ -76,6 +80,7 @@ function toRecordDraft(record: RecordInput): RecordDraft {
     key: key === null ? null : toBuffer(key, 'a key'),
     value: value === null ? null : toBuffer(value, 'a value'),
   }
+  checkOptions('append this record', record, RECORD_FIELDS)
   if (headers !== undefined) draft.headers = headers.map(toRecordHeader)
   if (timestampMs !== undefined) draft.timestampMs = validateTimestamp(timestampMs)
   return draft

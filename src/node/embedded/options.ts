@@ -1,4 +1,5 @@
 /** Checks what a program passes. The node itself checks the settings, as for `highwater start`. */
+import { optionsProblem } from '../../base/index.ts'
 import { workingDirectory } from '../../io/index.ts'
 import type { NodeOptions } from './api.ts'
 import { NodeError } from './errors.ts'
@@ -31,11 +32,10 @@ const RULES: Readonly<Record<keyof NodeOptions, Rule>> = {
 export function setupOf(options: NodeOptions): Setup {
   if (!isObject(options))
     throw invalid("with such options: wanted an object like { data: './data' }")
-  for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(RULES, name)) {
-      throw invalid(`with the option '${name}': allowed are ${Object.keys(RULES).join(', ')}`)
-    }
-    const [wanted, allows] = RULES[name as keyof NodeOptions]
+  const problem = optionsProblem(options, RULES)
+  if (problem !== null) throw new NodeError('INVALID_CONFIG', `Cannot start a node: ${problem}`)
+  for (const [name, [wanted, allows]] of Object.entries(RULES)) {
+    const value: unknown = Reflect.get(options, name)
     if (value !== undefined && !allows(value)) {
       throw invalid(`with this value of ${name}: wanted ${wanted}`)
     }

@@ -23,7 +23,7 @@ test('a node serves on free ports of loopback, and stops cleanly', async () => {
 test.each([
   ['./data', 'wanted an object'],
   [null, 'wanted an object'],
-  [{ dir: './data' }, "the option 'dir': allowed are data, config, settings"],
+  [{ dir: './data' }, "no option 'dir'. It takes data, config, settings"],
   [{ data: '' }, 'data: wanted a path'],
   [{ data: './a,b' }, 'without a comma'],
   [{ settings: ['num.partitions=2'] }, 'settings: wanted an object'],

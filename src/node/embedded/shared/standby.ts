@@ -55,8 +55,7 @@ const IN_CONTAINER = 'another process has it in another container or network nam
 const HOST_STARTS =
   'another process is starting its node, and has told no address yet. It may wait for the machines of cluster.join'
 const NOT_SERVING = 'its node is starting or stopping in another process, which may be suspended'
-const NOT_SHARED =
-  'another process has it and has told no address. It may be an older Highwater, or Apache Kafka'
+const NOT_SHARED = 'another process has it and has told no address. It may be Apache Kafka'
 
 export class Standby {
   /** Resolves when nothing of it is alive: with null after {@link stop}, if all went well. */
