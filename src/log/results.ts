@@ -35,9 +35,12 @@ export interface RefusedAppend {
  * Kafka's errors OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
  * TRANSACTION_COORDINATOR_FENCED. `producerStateLoading` is retriable: the producer's state was
  * evicted from memory, and the log is searching its segments for the producer's earlier batches.
+ * `reusedSequence`: a transactional batch has sequence numbers that its producer has used before,
+ * and is no retry within the open transaction.
  */
 export type AppendRefusal =
   | 'outOfOrderSequence'
+  | 'reusedSequence'
   | 'invalidProducerEpoch'
   | 'invalidTxnState'
   | 'transactionCoordinatorFenced'

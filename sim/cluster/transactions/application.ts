@@ -31,12 +31,15 @@ export interface ApplicationOptions {
 
 /**
  * A program that runs one transaction after another. It commits, aborts, crashes and sleeps past
- * its timeout. It also sends requests late, as a network with delays would deliver them.
+ * its timeout, and reuses the sequence numbers of an aborted batch, as librdkafka does. It also
+ * sends requests late, as a network with delays would deliver them.
  */
 export class Application {
   readonly options: ApplicationOptions
   readonly #producer: TransactionalProducer
   #mustRestart = true
+  /** The partitions in which the next sequence number has been used in this epoch. */
+  readonly #reusing = new Set<TopicPartition>()
   /** The previous transaction of a TV2 producer, whose requests may arrive again. */
   #previous: { producer: TransactionalProducer; outcome: 'commit' | 'abort' } | null = null
 
@@ -50,6 +53,7 @@ export class Application {
     if (this.#mustRestart || protocol !== this.#producer.protocol) {
       this.#producer.protocol = protocol
       this.#previous = null
+      this.#reusing.clear()
       expectOneOf('InitProducerId', await this.#producer.init(timeoutMs))
     }
     const { unansweredCount } = router
@@ -67,7 +71,7 @@ export class Application {
     for (let left = prng.int(1, 3); left > 0; left--) {
       const partition = prng.pick(PARTITIONS)
       const errorCode = await this.#producer.send(partition, ledger.newValue(entry))
-      expectOneOf('Produce', errorCode, ...WRITE_REFUSED)
+      this.#checkProduce(partition, errorCode)
       if (errorCode !== 0) return false
       await this.#disturb(partition)
     }
@@ -76,6 +80,11 @@ export class Application {
     const errorCode = await this.#producer.sendOffset(id, FIRST, offsetOf(entry))
     expectOneOf('TxnOffsetCommit', errorCode, ...WRITE_REFUSED)
     return errorCode === 0
+  }
+
+  #checkProduce(partition: TopicPartition, errorCode: number): void {
+    const reused = this.#reusing.has(partition) ? [errorCodes.UNKNOWN_PRODUCER_ID] : []
+    expectOneOf('Produce', errorCode, ...WRITE_REFUSED, ...reused)
   }
 
   async #disturb(written: TopicPartition): Promise<void> {
@@ -93,6 +102,8 @@ export class Application {
     const { id, ledger, prng, router } = this.options
     this.options.onEnding()
     if (prng.chance(0.1)) return this.#abortDuringProduce(entry)
+    if (this.#producer.protocol === 'tv1' && prng.chance(0.15))
+      return this.#abortAfterLostAnswer(entry)
     const outcome = prng.chance(0.75) ? 'commit' : 'abort'
     if (this.#producer.protocol === 'tv2')
       this.#previous = { producer: this.#producer.copy(), outcome }
@@ -104,6 +115,16 @@ export class Application {
     const offset = entry.groupId === null ? 'unstable' : await stableOffset(router, id, FIRST)
     if (offset !== 'unstable') ledger.sawOffset(id, offset)
     return true
+  }
+
+  /** The record is stored, but the producer does not hear of it, and goes on in its epoch. */
+  async #abortAfterLostAnswer(entry: Entry): Promise<boolean> {
+    const { ledger, prng } = this.options
+    const partition = prng.pick(PARTITIONS)
+    const errorCode = await this.#producer.copy().send(partition, ledger.newValue(entry))
+    this.#checkProduce(partition, errorCode)
+    this.#reusing.add(partition)
+    return errorCode === 0 && (await this.#producer.end('abort')) === 0
   }
 
   /** The record may arrive before or after the marker. It must never be shown, or stay open. */

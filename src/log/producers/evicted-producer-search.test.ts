@@ -106,7 +106,7 @@ test('a forgotten producer stays fenced, and its transaction stays ended', async
   expect(log.append(marker(2, true), BY_COORDINATOR).kind).toBe('appended')
   log.highWatermark = log.logEnd
   expect(await send(lives, log, inTransaction(1))).toMatchObject({ reason: 'invalidProducerEpoch' })
-  expect(await send(lives, log, inTransaction(2))).toMatchObject({ baseOffset: 2 })
+  expect(await send(lives, log, inTransaction(2))).toMatchObject({ reason: 'reusedSequence' })
   expect(log.firstUnstableOffset).toBeNull()
 })
 

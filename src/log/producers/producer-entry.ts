@@ -134,6 +134,10 @@ export function checkBatch(
   }
   if (isControl(header)) return null
   if (rules.checkSequence) {
+    if (entry !== null && reusesSequence(entry, header)) {
+      const detail = `sequence ${header.baseSequence} was used before, and not for this batch in the open transaction. Abort the transaction, and get a new epoch`
+      return refuse('reusedSequence', header, detail)
+    }
     const problem = findSequenceError(entry, header, rules)
     if (problem !== null) return refuse('outOfOrderSequence', header, problem)
   }
@@ -162,6 +166,18 @@ export function checkMarker(
     header,
     `found coordinator epoch ${coordinatorEpoch}, the last one seen is ${entry.coordinatorEpoch}`,
   )
+}
+
+/**
+ * Without KIP-890's epoch for each transaction, a client may give the sequence numbers of a batch
+ * that got no answer to a new batch in its next transaction. Nothing tells that batch from a late
+ * retry of the old one, so it may be neither stored nor confirmed.
+ */
+function reusesSequence(entry: ProducerEntry, header: BatchHeader): boolean {
+  if (!isTransactional(header) || header.producerEpoch !== entry.epoch) return false
+  const { baseSequence } = header
+  const last = lastSequence(entry)
+  return last !== NONE && (baseSequence === last || isSequenceBehind(baseSequence, last))
 }
 
 function findSequenceError(

@@ -15,6 +15,7 @@ import {
   COMMIT,
   coordinatorEpochOf,
   isControl,
+  isTransactional,
   readControlRecord,
   readRecords,
   RecordsError,
@@ -136,10 +137,21 @@ export class ProducerStateManager {
     return this.#firstUnstable
   }
 
-  /** If the batch is a retry of one of its producer's last batches, returns the original. */
+  /**
+   * If the batch is a retry of one of its producer's last batches, returns the original. A
+   * transactional batch is a retry only while the original's transaction is known to be open.
+   */
   findDuplicate(header: BatchHeader, firstOffset: number): BatchMetadata | null {
     const entry = this.#entries.get(header.producerId)
-    return entry === undefined ? null : findDuplicate(entry, header, firstOffset)
+    if (entry === undefined) return null
+    const original = findDuplicate(entry, header, firstOffset)
+    if (original === null || !isTransactional(header)) return original
+    const { currentTxnFirstOffset } = entry
+    if (currentTxnFirstOffset === -1 || original.lastOffset < currentTxnFirstOffset) return null
+    const mayLackMarker = this.#missingRanges.some(
+      ({ offsetEnd }) => offsetEnd > original.lastOffset + 1,
+    )
+    return mayLackMarker ? null : original
   }
 
   /**

@@ -8,6 +8,7 @@ import { assert } from '../../base/index.ts'
 import { isDiskFull, LogError } from '../../log/index.ts'
 import type { AppendOptions, AppendResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { isTransactional } from '../../records/index.ts'
 import type { CheckedBatch } from '../../records/index.ts'
 import type { Leader } from './leader.ts'
 import { UnconfirmedSequenceGaps } from './lease.ts'
@@ -31,6 +32,11 @@ export type AppendOutcome =
       readonly logAppendTimeMs: number
       /** True if the append already satisfies `acks`, so the response need not wait. */
       readonly isAcked: boolean
+      /**
+       * True for a retry within a transaction. If this leader has been replaced, its successor may
+       * have ended that transaction, and the batch may be a new one with reused sequence numbers.
+       */
+      readonly needsConfirmedLeadership?: boolean
     }
   | { readonly ok: false; readonly errorCode: number; readonly message: string }
 
@@ -38,6 +44,9 @@ type LogRefusal = Extract<AppendResult, { kind: 'refused' }>
 
 const errorCodeByReason = {
   outOfOrderSequence: errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  // At this error a producer aborts its transaction, and gets a new epoch (KIP-360).
+  // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka.
+  reusedSequence: errorCodes.UNKNOWN_PRODUCER_ID,
   invalidProducerEpoch: errorCodes.INVALID_PRODUCER_EPOCH,
   invalidTxnState: errorCodes.INVALID_TXN_STATE,
   transactionCoordinatorFenced: errorCodes.TRANSACTION_COORDINATOR_FENCED,
@@ -94,6 +103,7 @@ export function appendAsLeader(
     offsetEnd,
     logAppendTimeMs: logAppendTimeOf(leader, batch, result),
     isAcked: acks === 0 || acknowledgeableEndOffset >= offsetEnd,
+    needsConfirmedLeadership: result.kind === 'duplicate' && isTransactional(header),
   }
 }
 

@@ -58,6 +58,8 @@ export class ProducerOrderGuard {
     // Do not track an out-of-order batch. It is not the batch that the log expects next, so later
     // batches need not wait for it, and the error already tells its producer of the gap.
     if (errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) return
+    // The same holds for a batch with reused sequence numbers.
+    if (errorCode === errorCodes.UNKNOWN_PRODUCER_ID) return
     const { producerId, producerEpoch, baseSequence } = batch
     if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
     const key = keyOf(topic, index, batch)

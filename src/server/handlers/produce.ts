@@ -106,6 +106,9 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.KAFKA_STORAGE_ERROR,
 ])
 
+/** After this time the producer had better look for another leader. */
+const CONFIRMATION_WAIT_MS_MAX = 5_000
+
 /**
  * A request yields to the event loop after decompressing this many bytes, even if its time slice is
  * not used up, because lz4 frees its memory only between event loop iterations.
@@ -146,6 +149,8 @@ class ProduceCall {
   readonly #yielder: Yielder
   #summaries: BatchSummaries | null = null
   #pendingAcks: PendingAcks | null = null
+  /** The waits of {@link #confirmLeadership}. */
+  #confirmations: Promise<unknown> | null = null
   #topicIndex = 0
   #decompressedSinceYield = 0
   /** The work since the last look at the time slice. */
@@ -281,12 +286,27 @@ class ProduceCall {
     // The appends are done, so the connection's next request may run while this one waits for acks.
     context.order.allowNextRequest()
     if (this.#request.acks === 0) return null
-    if (pending === null) return this.#buildResponse()
+    if (pending === null) return this.#buildConfirmedResponse()
     context.memory.whenClosed(() => pending.cancel())
     return pending.waitForAll(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
       if (this.#hasTimedOutWithExpiredLease) throw new LeadershipUnconfirmedError()
-      return this.#buildResponse()
+      return this.#buildConfirmedResponse()
     })
+  }
+
+  #buildConfirmedResponse(): Response | Promise<Response> {
+    return this.#confirmations?.then(() => this.#buildResponse()) ?? this.#buildResponse()
+  }
+
+  /** Fails the result, unless the in-sync replicas confirm that this node still leads. */
+  #confirmLeadership({ leader }: Partition, result: PartitionResult): void {
+    const waitMs = Math.min(Math.max(this.#request.timeoutMs, 0), CONFIRMATION_WAIT_MS_MAX)
+    const isConfirmed = leader?.lease.confirmLeadership(waitMs) ?? false
+    if (isConfirmed === true) return
+    const confirmation = Promise.resolve(isConfirmed).then((isLeader) => {
+      if (!isLeader) this.#setError(result, errorCodes.NOT_LEADER_OR_FOLLOWER)
+    })
+    this.#confirmations = Promise.all([this.#confirmations, confirmation])
   }
 
   /**
@@ -443,6 +463,8 @@ class ProduceCall {
     result.logStartOffset = partitionOrError.log.logStart
     result.baseOffset = appended.baseOffset
     result.logAppendTimeMs = appended.logAppendTimeMs
+    if (appended.needsConfirmedLeadership === true)
+      this.#confirmLeadership(partitionOrError, result)
     if (appended.isAcked) return result
     const unacked: UnackedAppend = {
       partition: partitionOrError,
