@@ -151,7 +151,7 @@ test(
     const { volume } = world.node(1).machine
     await world.node(1).running.stop()
     const path = `/data/log.meta-${META.manifests}/00000000000000000000.log`
-    volume.flipBit(path, volume.durableBytes(path).length - 10, 0)
+    volume.flipBit(path, Buffer.from(volume.durableBytes(path)).lastIndexOf('appliedBytes'), 0)
     await world.start(1)
     expect((await world.openList()).state.items).toEqual(['a', 'b'])
     expect(world.events).toMatchObject([{ event: 'log.snapshot.damaged' }])
