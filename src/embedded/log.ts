@@ -258,6 +258,7 @@ export class OpenedLog implements Log {
     if (!this.retention.hasReaders) return
     const { logStart: start, logEnd, sizeBytes, state } = this.#partition
     this.retention.heldBytes.check({
+      log: this.path,
       start,
       snapshotOffset: this.#snapshots.latest ?? start,
       recordBytes: sizeBytes / (logEnd - (state.segments[0]?.baseOffset ?? start)),

@@ -25,6 +25,12 @@ const SNAPSHOT_FAILURES: Instrument = {
   description: 'Automatic snapshots that have failed, so that the log grows',
   unit: '{snapshot}',
 }
+const READER_LAGGING: Instrument = {
+  name: 'highwater.log.reader.lagging',
+  description:
+    'Checks that have found a named reader holding back many bytes, so that the log grows',
+  unit: '{check}',
+}
 
 type Commit = (input: never, options?: never) => Promise<unknown>
 
@@ -68,6 +74,11 @@ export function measureSnapshot<T extends { readonly sizeBytes: number }>(
 export function countFailedSnapshot(name: string, error: unknown): void {
   const attributes = { ...attributesOf(name), ...errorAttributes(error) }
   hostInstrumentation()?.record(SNAPSHOT_FAILURES, 1, attributes)
+}
+
+export function countLaggingReader(name: string, reader: string): void {
+  const attributes = { ...attributesOf(name), 'highwater.log.reader': reader }
+  hostInstrumentation()?.record(READER_LAGGING, 1, attributes)
 }
 
 function attributesOf(name: string): Attributes {

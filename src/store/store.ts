@@ -199,10 +199,6 @@ export class OpenedStore implements AnyStore<AnyTables> {
     const { machine, retention, settings, io } = this.#context
     const isNew = (): boolean => machine.state.storeId === ''
     if (isNew() && !settings.mayCreate) throw missingStore(settings.name)
-    // Subscribers may lag without limit. As an option of the machine, this would be stored before
-    // the machine has checked that the log is a store's.
-    if (!settings.isReadOnly)
-      await retention?.configureAround({ readerLagMax: Infinity }, async () => {})
     if (isNew()) {
       const storeId = Buffer.from(io.entropy.randomBytes(16)).toString('hex')
       await this.#transactor.write(() => (isNew() ? { storeId } : null))

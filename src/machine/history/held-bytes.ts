@@ -1,5 +1,6 @@
 /** Names a reader that holds back many bytes, before it fills the disk. */
 import { formatSize } from '../../base/index.ts'
+import { countLaggingReader } from '../instruments.ts'
 import type { LogEvent } from '../log/options.ts'
 import type { RetentionTable } from './table.ts'
 
@@ -21,6 +22,8 @@ interface Storage {
 }
 
 interface LogUsage {
+  /** The log's name or directory. */
+  readonly log: string
   /** Without readers, the log could lose the records from `start` to `snapshotOffset`. */
   readonly start: number
   readonly snapshotOffset: number
@@ -43,7 +46,7 @@ export class HeldBytes {
    * Warns each time the bytes that a reader holds back have doubled, and when they first exceed the
    * disk's free space.
    */
-  check({ start, snapshotOffset, recordBytes, freeBytes }: LogUsage): void {
+  check({ log, start, snapshotOffset, recordBytes, freeBytes }: LogUsage): void {
     const { label, table } = this.#storage
     const before = this.#warned
     this.#warned = new Map()
@@ -54,6 +57,7 @@ export class HeldBytes {
       const heldBytes = Math.round((snapshotOffset - Math.max(start, offset)) * recordBytes)
       const isTight = heldBytes > freeBytes
       if (!isTight && heldBytes < (name.includes(':') ? QUEUE_WARN_BYTES : WARN_BYTES)) continue
+      countLaggingReader(log, name)
       const last = before.get(id)
       const isKnown = last && heldBytes < 2 * last.heldBytes && (last.isTight || !isTight)
       this.#warned.set(id, isKnown ? last : { heldBytes, isTight })

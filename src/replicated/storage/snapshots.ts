@@ -208,7 +208,13 @@ export class Snapshots {
     if (!(await this.#retention.trim(what === 'records too' ? kept.offset : 0))) return
     const { start, base } = this.#records
     const recordBytes = kept.appliedBytes / Math.max(1, kept.offset - base)
-    const usage = { start, snapshotOffset: kept.offset, recordBytes, freeBytes: Infinity }
+    const usage = {
+      log: this.#records.topic.name,
+      start,
+      snapshotOffset: kept.offset,
+      recordBytes,
+      freeBytes: Infinity,
+    }
     this.#retention.heldBytes.check(usage)
     const heldStart = await this.#retention.replayStart(kept.offset)
     const first = listed.find(({ offset }) => offset >= heldStart)
