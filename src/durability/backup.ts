@@ -139,7 +139,7 @@ export function allDisksLost(backup: Backup, topics: readonly Unarchived[]): All
     return withoutFigures(verdict, `Everything would be lost: ${reason}.${advice}`)
   }
   const loss = sinceThePoint(restorable, topics)
-  if (restorable.sharesDisk === true) {
+  if (restorable.sharesDisk) {
     const otherwise = `With that disk intact, ${loss.sentence.replace(/^A/, 'a')}`
     const sentence = `Everything would be lost: ${sharedDiskText(restorable)}. ${otherwise}`
     return withoutFigures('lost', sentence)
@@ -182,7 +182,7 @@ export function restoreAfterLoss(
   const restorable = restorableOf(backup)
   if ('verdict' in restorable) return none(restorable.reason)
   const { sharesDisk, archiverId, ageMs, url } = restorable
-  if (sharesDisk === true && failed.has(archiverId)) return none(sharedDiskText(restorable))
+  if (sharesDisk && failed.has(archiverId)) return none(sharedDiskText(restorable))
   const proviso = url.startsWith('file:') ? ' Its folder must outlive these machines.' : ''
   return {
     lacking: new Map(topics.map(({ topic, partitions }) => [topic, partitions])),

@@ -29,7 +29,7 @@ function node(nodeId: number, { durableEnd, isr, leaderEpoch = 5 }: Sketch): Nod
     dirtyBytes: 0,
     flushedAtMs: null,
     flushBeforeAck: false,
-    leader: isr === undefined ? null : { isr, minIsr: 2 },
+    leader: isr === undefined ? null : { isr, minIsr: 2, hasOpenTransaction: false },
   }
   return { nodeId, replicas: [replica] }
 }

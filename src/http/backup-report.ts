@@ -21,13 +21,13 @@ export interface ArchiverReport {
   readonly point: ReportedPoint | null
   /**
    * `broken`: the newest exact point is damaged or gone. `unconfirmed`: the archiver cannot tell now
-   * whether the store still has it. Earlier versions send neither this nor the next two.
+   * whether the store still has it.
    */
-  readonly condition?: 'whole' | 'unconfirmed' | 'broken'
+  readonly condition: 'whole' | 'unconfirmed' | 'broken'
   /** All that the point needs was written or read after `checkedAtMs`. An interval of -1: nothing is read. */
-  readonly check?: { readonly intervalMs: number; readonly checkedAtMs: number | null }
+  readonly check: { readonly intervalMs: number; readonly checkedAtMs: number | null }
   /** The archive is a folder on the same file system as a log dir of the archiver. */
-  readonly sharesDisk?: boolean
+  readonly sharesDisk: boolean
   /**
    * How long ago the cluster was last known to equal {@link point}, so an idle cluster's backup does
    * not age. Without a point, how long this broker has been the archiver.

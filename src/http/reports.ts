@@ -7,8 +7,8 @@ import type { SeenCertificate } from '../security/risks/index.ts'
 export interface NodeReport {
   readonly clusterId: string
   readonly nodeId: number
-  /** Where it tells clients that it listens. Older nodes do not send this field. */
-  readonly advertised?: readonly { host: string; port: number }[]
+  /** Where it tells clients that it listens. */
+  readonly advertised: readonly { host: string; port: number }[]
   /** The version of Highwater. */
   readonly version: string
   readonly nodeVersion: string
@@ -17,19 +17,16 @@ export interface NodeReport {
   /** The limit on open files; null if the operating system does not report it. */
   readonly openFilesMax: number | null
   readonly logDirs: readonly LogDirDurability[]
-  /** The partitions whose compaction fails. Older nodes do not send this field. */
-  readonly uncleanable?: readonly { topic: string; partition: number; problem: string }[]
-  /** The replicas whose log cannot be created or opened. Older nodes do not send this field. */
-  readonly unopened?: readonly { topic: string; partition: number; problem: string }[]
-  /** The TLS certificates in use. Older nodes do not send this field. */
-  readonly certificates?: readonly SeenCertificate[]
-  /**
-   * What clients have waited for, and in which part of the last minute. Older nodes do not send
-   * this field.
-   */
-  readonly saturation?: readonly { resource: string; ratio: number }[]
-  /** Of the last ten minutes, the newest first. Older nodes do not send this field. */
-  readonly refusedWrites?: readonly RefusedWrite[]
+  /** The partitions whose compaction fails. */
+  readonly uncleanable: readonly { topic: string; partition: number; problem: string }[]
+  /** The replicas whose log cannot be created or opened. */
+  readonly unopened: readonly { topic: string; partition: number; problem: string }[]
+  /** The TLS certificates in use. */
+  readonly certificates: readonly SeenCertificate[]
+  /** What clients have waited for, and in which part of the last minute. */
+  readonly saturation: readonly { resource: string; ratio: number }[]
+  /** Of the last ten minutes, the newest first. */
+  readonly refusedWrites: readonly RefusedWrite[]
 }
 
 /** Requests that one client needs for writing, and that the node has refused for one reason. */
@@ -53,8 +50,8 @@ export interface LogDirDurability {
   readonly path: string
   /** Why the directory failed, or null if it works. */
   readonly failure: string | null
-  /** Whether its disk hangs or is slow. Older nodes do not send this field. */
-  readonly disk?: DiskReading
+  /** Whether its disk hangs or is slow. */
+  readonly disk: DiskReading
   /** Flushes of data since the node started. */
   readonly flushes: {
     readonly count: number
@@ -120,8 +117,7 @@ export interface ReplicaCompaction {
 export interface LeaderKnowledge {
   readonly isr: readonly number[]
   readonly minIsr: number
-  /** Absent in the report of an older node. */
-  readonly hasOpenTransaction?: boolean
+  readonly hasOpenTransaction: boolean
 }
 
 export interface ShareGroupReport {

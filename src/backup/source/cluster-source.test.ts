@@ -100,7 +100,7 @@ test('busy transactions of both versions are never torn, and are held only brief
   holds.mockRestore()
 })
 
-test('a hold that nobody releases ends by itself, and only the archiver can begin one', async () => {
+test('a hold that nobody releases ends by itself', async () => {
   const node = standalone({ 'transaction.state.log.num.partitions': '1' })
   await node.start()
   await node.create('t', [1])
@@ -112,19 +112,8 @@ test('a hold that nobody releases ends by itself, and only the archiver can begi
   }
   const clientAs = (clientId: string) =>
     new ClusterClient(node.io as never, [{ host: 'm1', port: 9092 }], 5000, clientId)
-  const holdAs = (clientId: string) => {
-    const client = clientAs(clientId)
-    const partitions = [{ partitionIndex: 0, timestamp: -1 }]
-    const topics = [{ name: '__transaction_state', partitions }]
-    const request = { replicaId: -1, timeoutMs: 30_000, topics }
-    return settle(node, client.send(api.ListOffsetsRequest, api.ListOffsetsResponse, request))
-  }
   await transact()
-  await holdAs('admin')
   expect(await transact()).toBeLessThan(150)
-  // As the archiver of Highwater 0.1 does it.
-  await holdAs('broker-1-backup')
-  expect(await transact()).toSatisfy((ms: number) => ms > 200 && ms < 400)
 
   const hold = (holdMs: number) => {
     const request = { holdMs, partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1 }] }

@@ -31,7 +31,7 @@ export function checkBrokers(client: ClusterClient, topic: string): Promise<void
   return withRestoreRetries(client, async () => {
     for (const { nodeId } of (await client.metadata([])).brokers) {
       if (await canRestore(await client.node(nodeId))) continue
-      const why = `broker ${nodeId} runs Apache Kafka or an earlier Highwater, which cannot append records at their old offsets`
+      const why = `broker ${nodeId} runs Apache Kafka, which cannot append records at their old offsets`
       throw new TopicRestoreError('UNSUPPORTED_CLUSTER', topic, why)
     }
   })
@@ -71,7 +71,7 @@ export function create(
       const { errorCode = errorCodes.UNKNOWN_SERVER_ERROR, errorMessage } = created ?? {}
       if (errorCode === errorCodes.INVALID_REPLICATION_FACTOR && replicationFactor > 1) continue
       if (errorCode === errorCodes.INVALID_CONFIG && errorMessage?.includes(RESTORE_KEY)) {
-        const why = `the active controller runs Apache Kafka or an earlier Highwater, which does not know the setting ${RESTORE_KEY}`
+        const why = `the active controller runs Apache Kafka, which does not know the setting ${RESTORE_KEY}`
         throw new TopicRestoreError('UNSUPPORTED_CLUSTER', plan.mark.topic, why)
       }
       if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {

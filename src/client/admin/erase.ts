@@ -69,7 +69,7 @@ async function erasingBroker(client: ClusterClient, brokerId: number): Promise<N
     throw new KafkaError(errorCodes.REPLICA_NOT_AVAILABLE, action, 'it is offline')
   const node = await client.node(brokerId, 'erase')
   if (node.versionOf(EraseRecordsRequest) === null) {
-    const reason = 'it is Apache Kafka or an older Highwater, which removes only whole segments'
+    const reason = 'it is Apache Kafka, which removes only whole segments'
     throw new KafkaError(errorCodes.UNSUPPORTED_VERSION, action, reason)
   }
   return node

@@ -15,15 +15,14 @@ const partitionAt = (index: number) => ({
   leader: index % 2 === 0 ? { state: { isr: { committed: [1, 3] }, minIsr: 2 } } : null,
 })
 
-async function read(how: typeof readEndsOfAll, length: number, { isOlder = false } = {}) {
+async function read(how: typeof readEndsOfAll, length: number) {
   const openPartitions = () => Array.from({ length }, (_, index) => partitionAt(index))
   const routes = await loadRoutes({
     nodeId: 1,
     clock: nodeClock,
     partitions: () => ({ openPartitions }),
   } as never)
-  const fetchJson = async (url: string) =>
-    (await routes(new Request(isOlder ? url.replace('brief', 'unknown') : url), null)).json()
+  const fetchJson = async (url: string) => (await routes(new Request(url), null)).json()
   const nodes = new Map([[1, { address: { host: 'node', port: 1 } }]])
   const answers = await how({ io: { fetchJson } } as never, nodes as never, ['t'], new Map())
   return answers.flatMap(({ replicas }) => replicas)
@@ -39,7 +38,3 @@ test.for([0, 1, 20, 21, 40, 45])(
     )
   },
 )
-
-test('an older node gives the full report', async () => {
-  expect(await read(readEndsOfAll, 2, { isOlder: true })).toEqual(await read(readReplicasOfAll, 2))
-})

@@ -37,13 +37,11 @@ export const readReplicasOfAll: Read<ReplicaDurability> = (client, nodes, topics
 /** Much less to send and to parse, which counts when all topics are read again and again. */
 export const readEndsOfAll: Read<ReplicaEnds> = async (client, nodes, topics, missing) => {
   const paths = pathsOf(topics, 'brief=true')
-  const answers = await askAll<BriefReplica | ReplicaDurability>(client, nodes, paths, missing)
+  const answers = await askAll<BriefReplica>(client, nodes, paths, missing)
   return answers.map(({ nodeId, replicas }) => ({ nodeId, replicas: replicas.map(endsOf) }))
 }
 
-function endsOf(replica: BriefReplica | ReplicaDurability): ReplicaEnds {
-  // An older node does not know `brief`.
-  if ('topic' in replica) return replica
+function endsOf(replica: BriefReplica): ReplicaEnds {
   return {
     topic: replica[0],
     partition: replica[1],

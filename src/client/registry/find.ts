@@ -83,7 +83,7 @@ async function listenerOf(client: ClusterClient, id: number): Promise<string | P
       LISTENER,
     )
     if (setting !== undefined) return setting.value ?? ''
-    return { obstacle: 'only brokers of Highwater 0.2 and later have one built in' }
+    return { obstacle: 'only brokers of Highwater have one built in' }
   } catch (error) {
     if (error instanceof KafkaError && error.code === 'CLUSTER_AUTHORIZATION_FAILED')
       return { obstacle: 'asking a broker for its address needs DESCRIBE_CONFIGS on the cluster' }

@@ -86,9 +86,7 @@ async function whereToLook(
   const { first, missing } = await cluster.readings.recent()
   const candidates = new Set(
     first.flatMap(({ replicas }) =>
-      replicas
-        .filter(({ leader }) => leader !== null && leader.hasOpenTransaction !== false)
-        .map((it) => partitionName(it)),
+      replicas.filter(({ leader }) => leader?.hasOpenTransaction).map((it) => partitionName(it)),
     ),
   )
   const partitions = led.filter((it) => candidates.has(partitionName(it)))

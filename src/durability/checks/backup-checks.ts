@@ -37,7 +37,7 @@ export function checkBackup({ backup, brokers, nowMs }: BackupFacts, ageMsMax?: 
   ]
 }
 
-function notRestorable({ archiverId, condition = 'whole', troubles }: ArchiverReport): Finding[] {
+function notRestorable({ archiverId, condition, troubles }: ArchiverReport): Finding[] {
   if (condition === 'whole') return []
   const evidence = troubles.map((cause) => `broker ${archiverId}: ${cause}`)
   if (condition === 'unconfirmed') {
@@ -133,7 +133,7 @@ function gapText(gap: ReportedGap): string {
 
 /** A check begins one interval after the last, and takes half of one. */
 function overdueCheck({ check, intervalMs }: ArchiverReport, nowMs: number): Finding[] {
-  const { checkedAtMs = null, intervalMs: everyMs = -1 } = check ?? {}
+  const { checkedAtMs, intervalMs: everyMs } = check
   if (checkedAtMs === null || everyMs < 0) return []
   if (nowMs - checkedAtMs <= 2 * (everyMs + intervalMs) + TAKEOVER_MS) return []
   return findingOf([`it last came round from ${isoTime(checkedAtMs)} on`], {
@@ -146,7 +146,7 @@ function overdueCheck({ check, intervalMs }: ArchiverReport, nowMs: number): Fin
 }
 
 function sharedDisk({ sharesDisk, archiverId, url }: ArchiverReport): Finding[] {
-  return findingOf(sharesDisk === true ? [`broker ${archiverId}: ${url}`] : [], {
+  return findingOf(sharesDisk ? [`broker ${archiverId}: ${url}`] : [], {
     check: 'backup-same-disk',
     severity: 'note',
     problem: 'The backup lies on the same disk as the data: it helps only against mistakes',

@@ -9,6 +9,7 @@ const GOOD_TOPIC = topicOf({ on: [1, 2, 3], min: 2 })
 
 function http(nodeId: number, clockAheadMs = 0): HttpNode {
   const flushes = { count: 50, sumMs: 100, lastAtMs: 1 }
+  const disk = { state: 'ok', oldestWaitMs: 0, recentFlushMs: null } as const
   const report = {
     clusterId: 'c',
     nodeId,
@@ -16,7 +17,13 @@ function http(nodeId: number, clockAheadMs = 0): HttpNode {
     nodeVersion: 'v24',
     nowMs: 0,
     openFilesMax: 100_000,
-    logDirs: [{ path: '/d', failure: null, flushes, strays: [] as string[] }],
+    logDirs: [{ path: '/d', failure: null, disk, flushes, strays: [] as string[] }],
+    advertised: [],
+    uncleanable: [],
+    unopened: [],
+    certificates: [],
+    saturation: [],
+    refusedWrites: [],
   }
   return { address: { host: 'h', port: 1 }, report, clockAheadMs }
 }

@@ -132,8 +132,7 @@ function uncleanable(brokers: readonly BrokerFacts[]): Finding[] {
 function strays(brokers: readonly BrokerFacts[]): Finding[] {
   const evidence = brokers.flatMap(({ id, http }) =>
     (http?.report.logDirs ?? []).flatMap(({ path, strays: names }) =>
-      // Older nodes do not send this field.
-      (names ?? []).map((name) => `broker ${id}, ${path}/${name}`),
+      names.map((name) => `broker ${id}, ${path}/${name}`),
     ),
   )
   return findingOf(evidence, {

@@ -55,7 +55,7 @@ export async function measureBackup(
   return { backup, unarchived: unarchivedOf(point, gaps, bounds) }
 }
 
-/** Asks every node. One of an earlier version has no such route, and counts as silent. */
+/** Asks every node. */
 export async function readBackup(
   { io, timeoutMs }: Pick<ClusterClient, 'io' | 'timeoutMs'>,
   nodes: HttpNodes,

@@ -66,7 +66,7 @@ export class ReservedIds {
     }
   }
 
-  /** For ids that another registry or an earlier version has given out. No request waits for this. */
+  /** For stored ids without a reservation, such as another registry's. No request waits for this. */
   reserveSoon(topic: Topic, id: number): void {
     if (!this.#isNeeded(id) || this.#storing !== null) return
     contain(this.#log, 'the reservation of schema ids', () => this.#store(topic, id))
