@@ -127,7 +127,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
     while (next < offsetEnd) {
       const records = await this.#readRecords(offsetEnd, next, options.maxBytes)
-      next += records.length
+      next = (records.at(-1)?.offset ?? offsetEnd) + 1
       yield* records
     }
   }
@@ -154,7 +154,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         if (shouldStop()) return []
         throw error
       })
-      next += records.length
+      next = (records.at(-1)?.offset ?? next - 1) + 1
       for (const record of records) if (!shouldStop()) yield record
       // The clock's timers are unref'd, so keep the process from exiting between two polls.
       if (records.length === 0) await withProcessKeptAlive(() => sleep(this.#io.clock, POLL_MS))
@@ -249,8 +249,8 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   /**
-   * Reads from `offset` up to `offsetEnd` (exclusive), at least one record. Requires `offset <
-   * offsetEnd <= this.end`.
+   * Reads from `offset` up to `offsetEnd` (exclusive), at least one record if there is one: a restore
+   * writes empty batches in the place of lost records. Requires `offset < offsetEnd <= this.end`.
    */
   #readRecords(offsetEnd: number, offset: number, maxBytes = READ_BYTES): Promise<LogRecord[]> {
     return this.#withErrorHandling(async () => {
@@ -270,8 +270,10 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         this.#checkOffset(offset)
         if (batches === null) throw this.#failAsTruncated()
         if (batches.headers.length === 0) throw this.#corruptError(cursor.offset)
-        if (batches.next.offset > offset)
-          return this.#decode(batches, { first: offset, end: offsetEnd }, maxBytes)
+        if (batches.next.offset > offset) {
+          const records = this.#decode(batches, { first: offset, end: offsetEnd }, maxBytes)
+          if (records.length > 0 || batches.next.offset >= offsetEnd) return records
+        }
         this.#lastReadEnd = cursor = batches.next
       }
     })

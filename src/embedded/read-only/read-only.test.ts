@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { DiskError, sleep } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
+import { buildEmptyBatch, wholeBatches } from '../../records/index.ts'
 import { World } from '../../world/index.ts'
 import type { Machine } from '../../world/index.ts'
 import { codeOf } from '../embedded-logs.fixture.ts'
@@ -102,6 +103,28 @@ test('a read-only log ends before a torn batch, and reports damage in flushed re
     expect(await valuesOf((await openLog(PATH, reader())).iterate())).toEqual(['a', 'b'])
     machine.volume.flipBit(FIRST_SEGMENT, bytes.length - 2, 0)
     expect(await codeOf(() => openLog(PATH, reader()))).toBe('CORRUPT')
+  }))
+
+test('a read-only log passes the empty batches with which a restore replaces lost records', () =>
+  simulate(async ({ writer, reader }) => {
+    const log = await openLog(PATH, writer)
+    for (const value of ['a', 'b', 'c', 'd']) await log.commit(value)
+    await log.close()
+    const bytes = writer.io.disk.readFile(FIRST_SEGMENT)
+    const batches = [...wholeBatches(bytes)].map(({ baseOffset, position, sizeBytes }) =>
+      baseOffset % 2 === 0
+        ? bytes.subarray(position, position + sizeBytes)
+        : buildEmptyBatch({ baseOffset, leaderEpoch: 0, timestampMs: 0 }),
+    )
+    writer.io.disk.writeFile(FIRST_SEGMENT, Buffer.concat(batches))
+    const copy = await openLog(PATH, reader())
+    expect((await copy.read(1, { maxBytes: 1 })).map(({ offset }) => offset)).toEqual([2])
+    for (const maxBytes of [1, 1000])
+      expect(await valuesOf(copy.iterate(0, { maxBytes }))).toEqual(['a', 'c'])
+    const tailed = valuesOf(copy.tail(0))
+    await sleep(writer.io.clock, 200)
+    await copy.close()
+    expect(await tailed).toEqual(['a', 'c'])
   }))
 
 test('after a power cut, a read-only log does not open while commits are only in the journal', () =>
