@@ -126,7 +126,9 @@ describe('the records', () => {
     const batches = Array.from({ length: 16 }, (_, index) =>
       batch(3 * index, Buffer.alloc(350_000, index), { leaderEpoch: index >> 1 }),
     )
-    await scene.archive({ ...orders(...batches), configs: { ...KEPT, 'segment.bytes': '2000000' } })
+    // The last replica ends the restore alone.
+    const configs = { ...KEPT, 'segment.bytes': '2000000', 'min.insync.replicas': '1' }
+    await scene.archive({ ...orders(...batches), configs })
     await scene.interrupt()
     const [first = 0, second = 0, last = 0] = (await scene.state()).partitions[0]?.replicas ?? []
     const doomed = [first, second]
@@ -474,7 +476,7 @@ describe('several topics', () => {
 
 test('records and offsets outlive a power cut right after the restore', () => {
   const scene = new RestoreScene()
-  scene.settings = { 'offsets.topic.replication.factor': '3' }
+  scene.settings = { 'offsets.topic.replication.factor': '3', 'log.flush.before.ack': 'false' }
   const flushing = () =>
     [...(scene.node(1).running.parts.membership.partitions?.openPartitions() ?? [])].filter(
       ({ log }) => log.config.flushBeforeAck,
