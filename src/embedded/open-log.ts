@@ -238,6 +238,7 @@ async function openPartition(
   )
   const retention = new Retention(storage)
   if (retention.hasReaders) await retention.rewindToEnd()
+  if (!clean) await parts.reserve.finishTrim(partition)
   parts.reserve.open(() => partition.sizeBytes + snapshots.sizeBytes())
   const { health, durableEndFile } = partition.state.env
   await partition.state.lock.run('fullFlush', () =>

@@ -129,6 +129,14 @@ export class Reserve {
     return start
   }
 
+  /**
+   * Call it after a crash, which may have interrupted a trim. Recovery removes those segments in the
+   * background, but on a nearly full disk the first commit needs their space. Rejects with LogError.
+   */
+  async finishTrim(partition: PartitionLog): Promise<void> {
+    if (this.#space().freeBytes < NEARLY_FULL_BYTES) await removeDeletedFiles(partition.state)
+  }
+
   #takeIfLarge(comingBytes: number): void {
     const { totalBytes } = this.#space()
     const targetBytes = Math.min(RESERVE_BYTES, Math.floor(totalBytes * DISK_FRACTION_MAX))
