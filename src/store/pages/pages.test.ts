@@ -46,7 +46,7 @@ function rest({ compactor }: StoreState): void {
   compactor.soon = null
 }
 
-/** The lines as 0.6 has written them. */
+/** The lines of a snapshot, as `store-format.md` has them. */
 function linesOf(owner: object, pairs: readonly Pair[]): string {
   let lines = ''
   for (let at = 0; at < pairs.length;) {
