@@ -60,7 +60,6 @@ export { allowsPrivateHooks, imitatesNode, setV8Flags, zlibDecoderOf } from './p
 export type { ZlibDecoder } from './private-hooks.ts'
 export { Prng } from './prng.ts'
 export { counted, formatAgo, formatSize, isoTime, someOf } from './readable.ts'
-export { looksLikeSeconds } from './timestamps.ts'
 export { anchored, JAVA_PATTERN_WANTED, javaRegExp } from './regex/java.ts'
 export { compileRe2 } from './regex/re2.ts'
 export type { Re2Pattern } from './regex/re2.ts'

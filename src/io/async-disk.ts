@@ -19,6 +19,7 @@ export interface AsyncDisk extends Pick<
   | 'space'
   | 'makeDirectoryAsync'
   | 'renameAsync'
+  | 'setModifiedAsync'
   | 'removeAsync'
   | 'syncDirectory'
 > {

@@ -39,6 +39,11 @@ export interface Disk {
   rename(from: string, to: string): void
   /** {@link rename} off the event loop. To say that `from` is a file saves a turn of the loop. */
   renameAsync(from: string, to: string, kind?: 'file'): Promise<void>
+  /**
+   * Sets a file's {@link FileStat.modifiedMs}, off the event loop. Absent where the disk cannot.
+   * Some file systems refuse it.
+   */
+  setModifiedAsync?(path: string, modifiedMs: number): Promise<void>
   /** Removes a file. Missing is not an error. */
   removeFile(path: string): void
   /** Removes a directory with all that is in it. Missing is not an error. */

@@ -77,6 +77,10 @@ export class ForwardingDisk implements Required<Disk> {
     return this.#disk.renameAsync(this.resolve(from), this.resolve(to), kind)
   }
 
+  async setModifiedAsync(path: string, modifiedMs: number): Promise<void> {
+    await this.#disk.setModifiedAsync?.(this.resolve(path), modifiedMs)
+  }
+
   removeFile(path: string): void {
     this.#disk.removeFile(this.resolve(path))
   }

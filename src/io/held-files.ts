@@ -61,6 +61,7 @@ export function waitingForHeldFiles(disk: Disk, pauses: Pauses): Disk {
     listAsync: (path) => listAsync(disk, path),
     makeDirectory: (path) => disk.makeDirectory(path),
     makeDirectoryAsync: (path) => disk.makeDirectoryAsync(path),
+    setModifiedAsync: async (path, modifiedMs) => disk.setModifiedAsync?.(path, modifiedMs),
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
     space: (path) => disk.space(path),

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { ClusterClient } from '../../src/client/index.ts'
 import { Cluster } from '../../src/console/core/cluster.ts'
 import { bind } from '../../src/console/core/endpoint.ts'
-import { questions, views } from '../../src/console/worker/routes.ts'
+import { views } from '../../src/console/worker/routes.ts'
 import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
@@ -41,7 +41,6 @@ beforeAll(async () => {
     'http.listener': `127.0.0.1:${httpPort}`,
     'offsets.topic.num.partitions': '1',
     'group.initial.rebalance.delay.ms': '0',
-    'log.retention.check.interval.ms': '100',
   })
   const address = { host: '127.0.0.1', port: node.port('PLAINTEXT') }
   bootstrap = `127.0.0.1:${address.port}`
@@ -106,16 +105,4 @@ test('topics that members of one group subscribe to, and that nobody is given, a
   // The group has no lag that would make anybody look at it.
   expect((await hw('doctor --commit-interval 20ms')).stdout).toMatch(cause)
   await soon(async () => expect(await ask(views, 'stalledGroups')).toMatch(cause))
-})
-
-test('records that retention has deleted for their timestamps in seconds are named', async () => {
-  await hw('topic create readings -p 1')
-  const producer = await connected(kafka.producer())
-  const timestamp = String(Math.floor(Date.now() / 1000))
-  await producer.send({ topic: 'readings', messages: [{ value: '21.5', timestamp }] })
-  await soon(() => expect(node.log.join('\n')).toContain('readings-0: retention removed'))
-  expect(node.log.join('\n')).toMatch(/warn log.retention.seconds: readings-0: .* 1970-01-/)
-  const finding = /timestamps-in-seconds[^]*readings-0: retention .* 1970-01-/
-  expect((await hw('doctor --commit-interval 20ms')).stdout).toMatch(finding)
-  expect(await ask(questions, 'doctor')).toMatch(finding)
 })

@@ -26,6 +26,7 @@ const NOT_NEEDED_HERE = [
   'backup.archive.begun',
   'backup.archive.erasures',
   'backup.archive.stamps',
+  'backup.restored.at.ms',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
   'group.streams.assignment.interval.ms',

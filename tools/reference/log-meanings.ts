@@ -318,10 +318,6 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A record with a timestamp in the future keeps `retention.ms` from removing its segment and all later ones.',
     "Correct the producer's clock. `highwater topic trim` or `retention.bytes` removes the records.",
   ],
-  'log.retention.seconds': [
-    'Retention deletes records whose timestamps lie in 1970, probably because their producer gives seconds. It is logged once an hour for each topic and log directory.',
-    "Give milliseconds, or set the topic's `message.timestamp.type=LogAppendTime`. `message.timestamp.before.max.ms` refuses such records.",
-  ],
   'log.scrub.failed': ['The scrub could not read a log.', CHECK_DISK],
   'log.stray': [
     'A directory is no replica of this node. The node neither reads nor removes its records.',

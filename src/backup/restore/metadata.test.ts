@@ -70,7 +70,7 @@ describe('the metadata of a restored cluster', () => {
     const values = [...after.configs.resources()].flatMap((resource) => [
       ...resource.values.values(),
     ])
-    expect(values.toSorted()).toEqual(['5', '6', 'earliest', 'id/0/1000'])
+    expect(values.toSorted()).toEqual([String(NOW_MS), '5', '6', 'earliest', 'id/0/1000'])
     expect(after.cluster.brokers.size).toBe(0)
   })
 

@@ -12,11 +12,12 @@ import type { Layout, PlacedTopic } from './layout.ts'
 const { BROKER, TOPIC } = configResourceTypes
 /** The settings that count replicas. Above the number of brokers, they refuse new topics or writes. */
 const REPLICA_COUNT = /^min\.insync\.replicas$|\.replication\.factor$|\.min\.isr$/
-export const RETENTION_SUSPENDED = 'retention.suspended'
+const RESTORED_AT = 'backup.restored.at.ms'
 
-/** These describe the old cluster: its archive, and its moves of replicas. */
+/** These describe the old cluster: its archive, its own restore, and its moves of replicas. */
 const DROPPED_SETTINGS = new Set([
   'backup.archive.begun',
+  RESTORED_AT,
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
   'leader.replication.throttled.rate',
@@ -60,15 +61,17 @@ export function* restoredRecords(
       default:
     }
   }
-  if (suspendsRetention) {
-    const setting = { name: RETENTION_SUSPENDED, value: 'true' }
-    yield metadataRecord('config', { resourceType: BROKER, resourceName: '', ...setting })
-  }
+  yield clusterSetting(RESTORED_AT, String(Math.floor(nowMs)))
+  if (suspendsRetention) yield clusterSetting('retention.suspended', 'true')
   const nextProducerId = Math.max(
     image.producerIds.next + PRODUCER_ID_LEAP_MIN,
     Math.floor(nowMs) * PRODUCER_IDS_PER_MS,
   )
   yield metadataRecord('producerIds', { brokerId: -1, nextProducerId })
+}
+
+function clusterSetting(name: string, value: string): MetadataRecord {
+  return metadataRecord('config', { resourceType: BROKER, resourceName: '', name, value })
 }
 
 /**

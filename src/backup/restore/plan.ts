@@ -22,7 +22,7 @@ import { restoredRecords } from './metadata.ts'
 import { isBroker } from './options.ts'
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
 import { voterFlagsOf, votingMembers } from './voters.ts'
-import { layoutWarnings, pointWarnings, retentionWarnings, unfinishedWarnings } from './warnings.ts'
+import { layoutWarnings, pointWarnings, unfinishedWarnings } from './warnings.ts'
 
 export type RestoreDeps = Pick<Io, 'clock' | 'disk' | 'entropy'>
 
@@ -124,7 +124,6 @@ export async function planRestore(
       ),
       ...layoutWarnings(layout),
       ...unfinishedWarnings(image),
-      ...(suspendsRetention ? [] : retentionWarnings(point, image, settings, nowMs)),
       ...directories.flatMap((directory) => spaceWarnings(deps, directory)),
     ],
   }

@@ -1,13 +1,14 @@
 /** @module-tag ci */
 import { describe, expect, it } from 'vitest'
 import { present } from '../../base/index.ts'
-import { alterConfigs } from '../../client/admin/index.ts'
+import { alterConfigs, committedOffsets } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
+import { offsetCommitRecord } from '../../coordinators/groups/records.ts'
 import { verifyLogDir } from '../../log/index.ts'
 import { sourceOf } from '../../node/test-world.fixture.ts'
 import type { Settings } from '../../node/test-world.fixture.ts'
 import { formatDirectories } from '../../quorum/index.ts'
-import { buildEndTransactionMarker } from '../../records/index.ts'
+import { buildBatch, buildEndTransactionMarker } from '../../records/index.ts'
 import { logNameOf } from '../names.ts'
 import type { RestoreOptions } from './options.ts'
 import {
@@ -23,6 +24,11 @@ import {
 const DAY_MS = 86_400_000
 const BOTH = 'broker,controller'
 const UNFINISHED = 'a restore from a backup has begun here and is not complete'
+
+function clientOf({ world }: Scene): ClusterClient {
+  const io = { ...world.io, fetchJson: () => Promise.reject(new Error('No HTTP')) }
+  return new ClusterClient(io, [{ host: 'm1', port: 9092 }], 10_000, 'test')
+}
 
 /** As an operator does it: the first node decides, and the others are told. */
 async function restoreAll(
@@ -119,36 +125,52 @@ describe('a restored node', () => {
     )
   })
 
-  it('warns that retention would delete a month-old point at once, and can suspend it', async () => {
+  it('keeps the records and group offsets of a month-old point for one full period', async () => {
     const scene = new Scene()
     const timeMs = scene.nowMs - 30 * DAY_MS
-    const old = { batches: [scene.batch(0, { timestampMs: timeMs })] }
+    const commit = offsetCommitRecord('g', 't', 0, {
+      offset: 1,
+      leaderEpoch: OLD_EPOCH,
+      metadata: '',
+      topicId: topicIdOf('t'),
+      commitTimestampMs: timeMs,
+      expireTimestampMs: -1,
+    })
+    const commits = buildBatch([commit], { leaderEpoch: OLD_EPOCH, timestampMs: timeMs })
     await scene.archive(
       {
-        t: old,
-        kept: { ...old, configs: { 'retention.ms': '-1' } },
-        __consumer_offsets: { ...old, configs: { 'cleanup.policy': 'compact' } },
+        t: { batches: [scene.batch(0, { timestampMs: timeMs })] },
+        __consumer_offsets: { batches: [commits], configs: { 'cleanup.policy': 'compact' } },
       },
       { timeMs },
     )
-    expect((await scene.restore(1, ALONE, { isDryRun: true })).warnings.slice(1)).toEqual([
-      expect.stringMatching(/deleted as soon as the cluster starts: t \(\d+ B\)\. /),
-      expect.stringContaining('lose their offsets'),
-    ])
-    expect(scene.world.node(1).disk.exists('/data')).toBe(false)
+    await scene.restore(1, ALONE)
+    await scene.start({
+      ...ALONE,
+      'log.retention.ms': '60000',
+      'log.retention.check.interval.ms': '500',
+      'offsets.retention.minutes': '1',
+      'offsets.retention.check.interval.ms': '500',
+    })
+    const keptAfter = async (delayMs: number) => {
+      await scene.world.run(() => scene.world.sleep(delayMs), 2 * delayMs)
+      const offsets = await scene.world.run(() => committedOffsets(clientOf(scene), 'g', null))
+      const { logStartOffset } = await fetchFrom(scene, 1, 't', 1)
+      return { records: 1 - logStartOffset, offsets: offsets.length }
+    }
+    expect(await keptAfter(45_000)).toEqual({ records: 1, offsets: 1 })
+    expect(await keptAfter(20_000)).toEqual({ records: 0, offsets: 0 })
+  })
 
-    await scene.archive({ t: old }, { timeMs })
+  it('can suspend retention', async () => {
+    const scene = new Scene()
+    await scene.archive({ t: { batches: [scene.batch(0)], configs: { 'retention.ms': '1000' } } })
     await scene.restore(1, ALONE, { suspendsRetention: true })
     await scene.start({ ...ALONE, 'log.retention.check.interval.ms': '500' })
     await scene.world.run(() => scene.world.sleep(2000))
     expect(await fetchFrom(scene, 1, 't')).toMatchObject({ offsets: [0] })
     await scene.world.run(async () => {
-      const client = new ClusterClient(
-        { ...scene.world.io, fetchJson: () => Promise.reject(new Error('No HTTP')) },
-        [{ host: 'm1', port: 9092 }],
-        10_000,
-        'test',
-      )
+      const client = clientOf(scene)
       const resumed = [{ name: 'retention.suspended', value: null }]
       await alterConfigs(client, { kind: 'broker', name: '' }, resumed, false)
       await scene.world.sleep(2000)

@@ -174,6 +174,7 @@ describe('alterConfigs', () => {
   it.each([
     [TOPIC, 'orders', 'highwater.restoring', 'orders/p/9'],
     [BROKER, '', 'backup.archive.begun', 'hash'],
+    [BROKER, '', 'backup.restored.at.ms', '1'],
     [BROKER, '', 'retention.suspended', 'true'],
   ])('keeps what backup and restore have set: %i %j %s', (type, name, key, value) => {
     const base = applyRecords(image, [config(type, name, key, value)])

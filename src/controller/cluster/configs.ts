@@ -79,6 +79,7 @@ const MARKS: readonly string[] = [
   STAMPS_KEY,
   ERASURES_KEY,
   'backup.archive.begun',
+  'backup.restored.at.ms',
   'retention.suspended',
 ]
 

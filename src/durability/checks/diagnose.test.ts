@@ -112,10 +112,6 @@ const withGroup = (state: string, committed: number): Pick<ClusterFacts, 'groups
 const withNewest = (aheadMs: number): Pick<ClusterFacts, 'newestMs'> => ({
   newestMs: new Map([['t-0', GOOD.nowMs + aheadMs]]),
 })
-const IN_SECONDS = { nowMs: 1_800_000_000_000, newestMs: new Map([['t-0', 1_800_000_000]]) }
-const withDeletion = (agoMs: number): Partial<ClusterFacts> => ({
-  deletedForSeconds: [{ partition: 't-0', message: 't-0: deleted', agoMs }],
-})
 const withOnNoDisk = (onNoDisk: number): Pick<ClusterFacts, 'exposure'> => ({
   exposure: [{ ...exposureSketch(), onNoDisk }],
 })
@@ -254,13 +250,6 @@ describe('diagnose', () => {
     ['warning records-from-the-future', withNewest(86_400_000)],
     ['note records-from-the-future', withNewest(1_800_000)],
     ['', withNewest(30_000)],
-    ['warning timestamps-in-seconds', IN_SECONDS],
-    [
-      '',
-      { ...IN_SECONDS, topics: [{ ...GOOD_TOPIC, retentionMs: setting('retention.ms', '9e15') }] },
-    ],
-    ['warning timestamps-in-seconds', withDeletion(60_000)],
-    ['note timestamps-in-seconds', withDeletion(3 * 3_600_000)],
     ['warning backup-no-archiver', { backup: { state: 'no archiver' } }],
     ['note records-on-no-disk', withOnNoDisk(200)],
     ['', withOnNoDisk(0)],

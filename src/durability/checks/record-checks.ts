@@ -1,5 +1,5 @@
 /** Checks on stored records: unflushed ones, ones that groups have missed, ones in hanging transactions, and ones with wrong timestamps. Pure. */
-import { formatAgo, isoTime, looksLikeSeconds, partitionName } from '../../base/index.ts'
+import { isoTime, partitionName } from '../../base/index.ts'
 import { outOfRangeText } from '../../client/admin/index.ts'
 import type { OutOfRange } from '../../client/admin/index.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
@@ -13,7 +13,6 @@ export function checkRecords(facts: ClusterFacts): Finding[] {
     ...lostPlaces(facts),
     ...hangingTransactions(facts),
     ...fromTheFuture(facts),
-    ...inSeconds(facts),
   ]
 }
 
@@ -102,30 +101,4 @@ function fromTheFuture({ newestMs, nowMs }: ClusterFacts): Finding[] {
         "Remove them when they are no longer needed: 'highwater topic trim', or retention.bytes; mend the producer's clock, and lower message.timestamp.after.max.ms",
     },
   )
-}
-
-/** A node reports a topic once an hour. After two without a report, its producer may have been mended. */
-const ONGOING_MS = 2 * 3_600_000
-
-function inSeconds({ newestMs, deletedForSeconds = [], topics, nowMs }: ClusterFacts): Finding[] {
-  const doomed = topics.flatMap(({ topic, partitions, retentionMs }) =>
-    partitions.flatMap(({ partition }) => {
-      const name = partitionName(topic, partition)
-      const timeMs = newestMs.get(name) ?? -1
-      if (!looksLikeSeconds(timeMs, nowMs) || nowMs - timeMs <= Number(retentionMs.value)) return []
-      return `${name}: its newest timestamp is ${isoTime(timeMs)}, which in seconds would be ${isoTime(timeMs * 1000)}`
-    }),
-  )
-  const deleted = deletedForSeconds.map(
-    ({ message, agoMs }) => `${message} (${formatAgo(agoMs)} ago)`,
-  )
-  const isOngoing = doomed.length > 0 || deletedForSeconds.some(({ agoMs }) => agoMs <= ONGOING_MS)
-  return findingOf([...doomed, ...deleted], {
-    check: 'timestamps-in-seconds',
-    severity: isOngoing ? 'warning' : 'note',
-    problem:
-      'Producers seem to give these partitions timestamps in seconds: the records count as written in 1970, so retention deletes them at its next check',
-    advice:
-      "Give milliseconds, or set the topic's message.timestamp.type=LogAppendTime. retention.ms=-1 keeps the records that are still there, and message.timestamp.before.max.ms refuses new ones",
-  })
 }

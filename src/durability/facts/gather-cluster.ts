@@ -24,7 +24,6 @@ import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
 import { readBackup } from './gather-backup.ts'
-import { gatherDeletedForSeconds } from './gather-deletions.ts'
 import { gatherIneffective } from './gather-ineffective.ts'
 import { gatherReadings } from './gather-readings.ts'
 import { gatherSecurity } from './gather-security.ts'
@@ -72,7 +71,6 @@ export async function gatherCluster(
     logs: await gatherLogs(client, unknown),
     hanging: hanging ?? [],
     newestMs: newestMs ?? new Map(),
-    deletedForSeconds: await gatherDeletedForSeconds(client, setup.nodes, unknown),
     exposure,
     security: await gatherSecurity(client, setup.brokers, unknown),
     ineffective: await gatherIneffective(client, setup, unknown),

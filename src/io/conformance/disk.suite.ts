@@ -234,6 +234,13 @@ function names(make: MakeHarness): void {
     expect(disk.stat(`${root}/a/below-a-file`)).toBeNull()
   })
 
+  conforms(make, 'a time that was set survives a rename', async ({ io: { disk }, root }) => {
+    disk.writeFile(`${root}/a`, bytes('123'))
+    await disk.setModifiedAsync?.(`${root}/a`, 1_700_000_000_000)
+    disk.rename(`${root}/a`, `${root}/b`)
+    expect(disk.stat(`${root}/b`)?.modifiedMs).toBe(1_700_000_000_000)
+  })
+
   conforms(make, 'makeDirectory() makes what is missing', ({ io: { disk }, root }) => {
     disk.makeDirectory(`${root}/a/b/c`)
     disk.makeDirectory(`${root}/a/b/c`)

@@ -43,6 +43,7 @@ const CHANGES: Record<string, Call> = {
   makeDirectoryAsync: ({ disk }) => disk.makeDirectoryAsync('/d/new'),
   rename: ({ disk }) => disk.rename('/d/file', '/d/new'),
   renameAsync: ({ disk }) => disk.renameAsync('/d/file', '/d/new'),
+  setModifiedAsync: ({ disk }) => disk.setModifiedAsync?.('/d/file', 0),
   removeFile: ({ disk }) => disk.removeFile('/d/file'),
   removeTree: ({ disk }) => disk.removeTree('/d/file'),
   removeAsync: ({ disk }) => disk.removeAsync('/d/file'),

@@ -54,6 +54,10 @@ export class FencedDisk extends ForwardingDisk {
     return this.#change(() => super.renameAsync(from, to, kind))
   }
 
+  override setModifiedAsync(path: string, modifiedMs: number): Promise<void> {
+    return this.#change(() => super.setModifiedAsync(path, modifiedMs))
+  }
+
   override removeFile(path: string): void {
     this.#throwIfLost()
     super.removeFile(path)

@@ -4,7 +4,7 @@
  * DiskError or LogError.
  */
 import { INT32_MAX, present } from '../../base/index.ts'
-import { writeWholeFile } from '../../io/index.ts'
+import { DiskError, writeWholeFile } from '../../io/index.ts'
 import type { AsyncFile } from '../../io/index.ts'
 import { lastOffsetOf, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -130,6 +130,16 @@ export class CleanedSegment {
     await this.write()
     await this.#sync()
     this.close()
+  }
+
+  /** Gives the finished log file the time of the last append to the segments that it replaces. */
+  async backdate(lastAppendWallMs: number): Promise<void> {
+    try {
+      await this.#log.env.disk.setModifiedAsync?.(this.#pathOf(LOG_SUFFIX), lastAppendWallMs)
+    } catch (error) {
+      // Some network file systems refuse it. The records then stay longer after a restart.
+      if (!(error instanceof DiskError) || error.code === 'IO') throw error
+    }
   }
 
   /**

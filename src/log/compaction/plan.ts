@@ -144,7 +144,7 @@ function* isWithinMinCompactionLag(
 ): ReadSteps<boolean> {
   const { minCompactionLagMs } = log.config
   if (minCompactionLagMs === 0) return false
-  const newestMs = (yield* largestTimestampOf(log, segment)) ?? segment.modifiedMs()
+  const newestMs = (yield* largestTimestampOf(log, segment)) ?? segment.lastAppendWallMs()
   return ageOf(newestMs, segment.msSinceLastAppend, wallTime) < minCompactionLagMs
 }
 
@@ -162,5 +162,7 @@ function* compactionDelayMsOf(
   }
   const timestampMs =
     headerBytes.length < BATCH_HEADER_SIZE ? -1 : readBatchHeader(headerBytes, 0).maxTimestamp
-  return nowMs - (timestampMs < 0 ? segment.modifiedMs() : timestampMs) - config.maxCompactionLagMs
+  return (
+    nowMs - (timestampMs < 0 ? segment.lastAppendWallMs() : timestampMs) - config.maxCompactionLagMs
+  )
 }

@@ -97,7 +97,12 @@ export class SegmentRewrite {
     await this.#withLock('removeSegments', async () => {
       this.checkUnchanged(oldSegments)
       const newSegments: Segment[] = []
-      for (const output of this.#outputs) newSegments.push(await output.writeIndexes())
+      // Retention counts from the last append, and a rewrite is none.
+      const appendedMs = oldSegments.reduce((last, it) => Math.max(last, it.lastAppendWallMs()), 0)
+      for (const output of this.#outputs) {
+        await output.backdate(appendedMs)
+        newSegments.push(await output.writeIndexes())
+      }
       // Delete older producer snapshots: they may list a transaction as open whose marker this swap
       // removes.
       const offsetEnd = offsetEndOfSegment(log, oldSegments.at(-1) as Segment)

@@ -148,6 +148,8 @@ export function withDeviceLimits(disk: Disk, device: StorageDevice): AsyncDisk {
     makeDirectoryAsync: (path) => write(() => disk.makeDirectoryAsync(path)),
     renameAsync: (from, to, kind) => renameOrRemove(() => disk.renameAsync(from, to, kind)),
     removeAsync: (path) => renameOrRemove(() => disk.removeAsync(path)),
+    setModifiedAsync: (path, modifiedMs) =>
+      write(async () => disk.setModifiedAsync?.(path, modifiedMs)),
     syncDirectory: (path) => device.sync(() => disk.syncDirectory(path)),
   }
 }

@@ -69,6 +69,7 @@ export function diskWithReserve(
     removeFile: (path) => disk.removeFile(path),
     removeTree: (path) => disk.removeTree(path),
     removeAsync: (path) => disk.removeAsync(path),
+    setModifiedAsync: async (path, modifiedMs) => disk.setModifiedAsync?.(path, modifiedMs),
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
     space: (path) => disk.space(path),

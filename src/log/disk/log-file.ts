@@ -83,6 +83,19 @@ export class LogFile {
     this.#resize(sizeBytes, this.#truncationChange(sizeBytes))
   }
 
+  /** Like {@link truncate}, but a file that has this size keeps its modification time. */
+  trim(sizeBytes: number): void {
+    this.#resize(sizeBytes, {
+      runSync: () => {
+        if (this.#file.size() !== sizeBytes) this.#file.truncate(sizeBytes)
+      },
+      runAsync: () =>
+        this.#withPinnedFile(async (file) => {
+          if (file.size() !== sizeBytes) await file.truncateAsync(sizeBytes)
+        }),
+    })
+  }
+
   /** Extends an empty file with zeros, which appends then replace. */
   preallocate(sizeBytes: number): void {
     this.#resize(0, this.#truncationChange(sizeBytes))

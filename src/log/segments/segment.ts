@@ -61,7 +61,8 @@ export class Segment {
   readonly #dirPath: string
   #log: LogFile | null = null
   #indexes: SegmentIndexes | null = null
-  readonly #createdMs: number
+  /** When this process wrote the first batch, or else opened or created the segment (wall clock). */
+  #begunMs: number
   #jitterMs = 0
   /** The max timestamp of the first batch, from which `segment.ms` counts; null while unknown. */
   #rollingBasedTimestamp: number | null = null
@@ -77,7 +78,7 @@ export class Segment {
     this.baseOffset = baseOffset
     this.#writer = writer
     this.#dirPath = dirPath
-    this.#createdMs = writer.clock.wallMs()
+    this.#begunMs = writer.clock.wallMs()
     // Round, because V8 stores a small integer without a heap allocation.
     this.lastAppendAtMs = Math.ceil(writer.clock.monotonicMs())
   }
@@ -169,7 +170,10 @@ export class Segment {
     config: LogConfig,
     lastOffset = header.baseOffset + header.lastOffsetDelta,
   ): void {
-    if (position === 0) this.#rollingBasedTimestamp = header.maxTimestamp
+    if (position === 0) {
+      this.#rollingBasedTimestamp = header.maxTimestamp
+      this.#begunMs = this.#writer.clock.wallMs()
+    }
     this.indexes.indexBatch(position, lastOffset, header.maxTimestamp, config.indexIntervalBytes)
     this.sizeBytes = position + header.sizeBytes
   }
@@ -180,10 +184,11 @@ export class Segment {
     if (lastOffset - this.baseOffset > INT32_MAX) return true
     if (this.sizeBytes === 0) return false
     const first = this.#rollingBasedTimestamp
-    const ageMs =
-      first !== null && first >= 0
-        ? maxTimestamp - first
-        : this.#writer.clock.wallMs() - this.#createdMs
+    // Timestamps that stand still must not keep the segment open: each append renews its age.
+    const ageMs = Math.max(
+      first !== null && first >= 0 ? maxTimestamp - first : 0,
+      this.#writer.clock.wallMs() - this.#begunMs,
+    )
     return (
       this.sizeBytes + sizeBytes > config.segmentBytes ||
       ageMs > config.segmentMs - this.#jitterMs ||
@@ -191,9 +196,14 @@ export class Segment {
     )
   }
 
-  /** When the file was last written. Retention uses this for segments without timestamps. */
-  modifiedMs(): number {
-    return this.#writer.files.disk.stat(this.log.path)?.modifiedMs ?? this.#createdMs
+  /**
+   * The wall-clock time of the last append, which the file's modification time keeps across
+   * restarts. It cannot lie after {@link lastAppendAtMs}, whatever the file says. Throws DiskError.
+   */
+  lastAppendWallMs(): number {
+    const { clock, files } = this.#writer
+    const latestMs = clock.wallMs() - this.msSinceLastAppend
+    return Math.min(files.disk.stat(this.log.path)?.modifiedMs ?? this.#begunMs, latestMs)
   }
 
   /**
@@ -203,7 +213,7 @@ export class Segment {
   seal(): void {
     if (!this.onDisk) return
     this.indexes.seal()
-    this.log.truncate(this.sizeBytes)
+    this.log.trim(this.sizeBytes)
     this.durability.onTruncated(this.sizeBytes)
   }
 
@@ -327,6 +337,7 @@ export class Segment {
     clone.lastAppendAtMs = this.lastAppendAtMs
     clone.durability.syncedBytes = this.durability.syncedBytes
     clone.durability.isLengthSynced = this.durability.isLengthSynced
+    clone.#begunMs = this.#begunMs
     clone.#jitterMs = this.#jitterMs
     clone.#rollingBasedTimestamp = this.#rollingBasedTimestamp
     clone.indexes.copyStateFrom(this.indexes)

@@ -23,11 +23,7 @@ afterEach(async () => {
 const DAY_MS = 86_400_000
 
 /** Returns retention's warnings for records that are `aheadMs` in the future, one per segment. */
-async function warningsFor(
-  aheadMs: readonly number[],
-  config = {},
-  wanted = 'log.retention.future',
-): Promise<string[]> {
+async function warningsFor(aheadMs: readonly number[], config = {}): Promise<string[]> {
   const clock = new MovableClock()
   const path = temporaryDirectory()
   paths.push(path)
@@ -43,9 +39,9 @@ async function warningsFor(
     log.append(batch({ timestampMs: clock.wallMs() + ms }), EPOCH)
   }
   log.highWatermark = log.logEnd
-  for (let pass = 0; pass < 3; pass++) await applyRetention(log, clock.wallMs())
+  for (let pass = 0; pass < 3; pass++) await applyRetention(log, clock.wallMs() + 2000)
   return telemetry.lines
-    .filter(({ event }) => event === wanted)
+    .filter(({ event }) => event === 'log.retention.future')
     .map(({ level, message }) => `${level} ${/offset \d+/.exec(message)?.[0]}`)
 }
 
@@ -59,17 +55,6 @@ test('retention does not warn of small clock differences, or if there is no rete
   expect(await warningsFor([500, 30_000])).toEqual([])
   expect(await warningsFor([DAY_MS], { retentionMs: -1 })).toEqual([])
   expect(await warningsFor([DAY_MS], { cleanupDelete: false, cleanupCompact: true })).toEqual([])
-})
-
-test('retention warns once of timestamps in seconds, if it deletes records for them', async () => {
-  const nowMs = new MovableClock().wallMs()
-  const inSeconds = Math.round(nowMs / 1000) - nowMs
-  const warnings = (aheadMs: number[], config = {}) =>
-    warningsFor(aheadMs, config, 'log.retention.seconds')
-  expect(await warnings([-DAY_MS, inSeconds, inSeconds])).toEqual(['warn offset 1'])
-  expect(await warnings([-DAY_MS, -3_650 * DAY_MS])).toEqual([])
-  expect(await warnings([inSeconds], { retentionMs: -1, retentionBytes: 0 })).toEqual([])
-  expect(await warnings([0, inSeconds], { retentionMs: DAY_MS })).toEqual([])
 })
 
 test('a failure to read the age of a segment takes the log dir offline, and does not end the process', async () => {

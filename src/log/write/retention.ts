@@ -1,5 +1,5 @@
 /** Retention: decides which segments have expired, and deletes them. */
-import { isoTime, isSameList, looksLikeSeconds } from '../../base/index.ts'
+import { isSameList } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
 import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
@@ -35,7 +35,9 @@ export async function deleteExpiredSegments(
     const laterSegmentsBytes = hasMore
       ? sizeOfLog(log) - sizeOfSegments({ segments: oldestSegments })
       : undefined
-    const segmentInfos = oldestSegments.map((segment) => retentionInfoOf(log, segment))
+    const segmentInfos = oldestSegments.map((segment) =>
+      retentionInfoOf(log, segment, clockReading.nowMs),
+    )
     const count = countExpired(
       segmentInfos,
       { ...clockReading, logStart, highWatermark, laterSegmentsBytes },
@@ -45,8 +47,6 @@ export async function deleteExpiredSegments(
     if (firstRetained === undefined && hasMore) continue
     if (firstRetained !== undefined)
       warnOfFutureTimestamp(log, firstRetained, segmentInfos[count]?.timestampMs ?? -1)
-    for (const [index, segment] of oldestSegments.slice(0, count).entries())
-      warnOfSeconds(log, segment, segmentInfos[index]?.timestampMs ?? -1, clockReading.nowMs)
     return deleteOldestSegments(log, count)
   }
 }
@@ -75,31 +75,6 @@ function warnOfFutureTimestamp(
   env.telemetry.log('warn', 'log.retention.future', message)
 }
 
-const SECONDS_WARNING_EVERY_MS = 3_600_000
-/** When each topic of a log dir was last warned about, on the monotonic clock. */
-const secondsWarnedAtMs = new WeakMap<LogState['env'], Map<string, number>>()
-
-/**
- * Warns if a segment that is about to be deleted has expired only because its producer counts
- * seconds. The node keeps this event for `highwater doctor`, so one for each topic and hour must do.
- */
-function warnOfSeconds(
-  { env, name, config }: LogState,
-  segment: Segment,
-  timestampMs: number,
-  nowMs: number,
-): void {
-  const { cleanupDelete, retentionMs } = config
-  const isTooOld = cleanupDelete && retentionMs >= 0 && nowMs - timestampMs > retentionMs
-  if (!isTooOld || !looksLikeSeconds(timestampMs, nowMs)) return
-  const warned = secondsWarnedAtMs.get(env) ?? new Map<string, number>()
-  const [topic, atMs] = [name.replace(/-\d+$/, ''), env.clock.monotonicMs()]
-  if (atMs - (warned.get(topic) ?? -Infinity) < SECONDS_WARNING_EVERY_MS) return
-  secondsWarnedAtMs.set(env, warned.set(topic, atMs))
-  const message = `${name}: retention deletes the segment at offset ${segment.baseOffset}, because its newest timestamp is ${isoTime(timestampMs)}. Timestamps count milliseconds; in seconds, this one would be ${isoTime(timestampMs * 1000)}`
-  env.telemetry.log('warn', 'log.retention.seconds', message, { partition: name })
-}
-
 /**
  * Verifies the time index, and caches the largest timestamp in `segment.indexes.maxTimestampSoFar`,
  * where {@link retentionInfoOf} reads it synchronously. That field may stay null if the segment is
@@ -116,12 +91,18 @@ async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<vo
   }
 }
 
-/** Uses the file's modification time if the segment has no readable timestamps. */
-function retentionInfoOf(log: LogState, segment: Segment): SegmentRetentionInfo {
+function retentionInfoOf(log: LogState, segment: Segment, nowMs: number): SegmentRetentionInfo {
   const { sizeBytes, indexes, msSinceLastAppend } = segment
   const maxTimestampMs = indexes.maxTimestampSoFar?.timestampMs ?? -1
+  const { cleanupDelete, retentionMs } = log.config
+  const isKeptByTimestamp =
+    maxTimestampMs >= 0 &&
+    (!cleanupDelete || retentionMs < 0 || nowMs - maxTimestampMs <= retentionMs)
   try {
-    const timestampMs = maxTimestampMs >= 0 ? maxTimestampMs : segment.modifiedMs()
+    // The last append costs a system call, so look at it only if the timestamps keep nothing.
+    const timestampMs = isKeptByTimestamp
+      ? maxTimestampMs
+      : Math.max(maxTimestampMs, segment.lastAppendWallMs())
     return {
       sizeBytes,
       offsetEnd: offsetEndOfSegment(log, segment),
@@ -140,7 +121,10 @@ interface SegmentRetentionInfo {
   readonly sizeBytes: number
   /** Offset where its records end (exclusive). */
   readonly offsetEnd: number
-  /** Largest timestamp of its records, or when the file was last written if they have none. */
+  /**
+   * The later of its largest timestamp and its last append. A producer chooses the timestamps, and
+   * old ones must not cost a record that was just acknowledged.
+   */
   readonly timestampMs: number
   /**
    * The time since this process last appended to the segment, which bounds the effect of a

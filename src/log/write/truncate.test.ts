@@ -427,10 +427,10 @@ test('retention frees space on a full disk also when all segments have expired',
   await log.flush()
   log.highWatermark = log.logEnd
   faulty.fault = (action) => (action === 'create' || action === 'write' ? 'NO_SPACE' : null)
-  await applyRetention(log, 1_000_000)
+  await applyRetention(log, Date.now() + 2000)
   expect(log.segmentCount).toBe(1)
   faulty.fault = () => null
-  await applyRetention(log, 1_000_000)
+  await applyRetention(log, Date.now() + 2000)
   expect([log.logStart, log.sizeBytes]).toEqual([200, 0])
 })
 

@@ -138,6 +138,14 @@ class SimDisk implements Disk {
     this.#volume.rename(source, target)
   }
 
+  setModifiedAsync(path: string, modifiedMs: number): Promise<void> {
+    return this.#gate.later('stat', 'set the time of', path, () => {
+      const node = this.#volume.node(path)
+      if (node === null) throw new DiskError('NOT_FOUND', 'set the time of', path)
+      node.modifiedMs = modifiedMs
+    })
+  }
+
   removeFile(path: string): void {
     this.#gate.now('remove', 'remove', path, () => {
       const place = this.#findIfThere(path)

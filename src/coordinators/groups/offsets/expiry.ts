@@ -53,6 +53,10 @@ function expireOffsets(step: GroupStep, groupId: string, group: GroupView): bool
 }
 
 function isExpired(step: GroupStep, stored: StoredOffset, sinceMs: number): boolean {
-  if (stored.expireTimestampMs !== -1) return step.nowMs >= stored.expireTimestampMs
-  return step.nowMs - sinceMs >= step.config.offsetsRetentionMs
+  const { nowMs, config } = step
+  // A group could not use its offsets while they lay in a backup.
+  const restoredMs = config.settings().get('backup.restored.at.ms')
+  if (restoredMs > 0 && nowMs - restoredMs < config.offsetsRetentionMs) return false
+  if (stored.expireTimestampMs !== -1) return nowMs >= stored.expireTimestampMs
+  return nowMs - sinceMs >= config.offsetsRetentionMs
 }

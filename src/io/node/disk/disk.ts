@@ -15,6 +15,7 @@ import {
   statfsSync,
   statSync,
   unlinkSync,
+  utimes,
   writeFileSync,
 } from 'node:fs'
 import type { Dirent, StatsFs } from 'node:fs'
@@ -59,6 +60,12 @@ const plainDisk: Disk = {
     const isDirectory = kind !== 'file' && (await statAsync(from, 'rename'))?.kind === 'directory'
     if (isDirectory && (await existsAsync(to))) throw targetExists(from, to)
     await later('rename', from, (done) => rename(from, to, (error) => done(error, undefined)))
+  },
+  setModifiedAsync: (path, modifiedMs) => {
+    const time = new Date(modifiedMs)
+    return later('set the time of', path, (done) =>
+      utimes(path, time, time, (error) => done(error, undefined)),
+    )
   },
   removeFile: (path) => attempt('remove', path, () => removeFileIfThere(path)),
   removeTree: (path) => attempt('remove', path, () => removeTree(path)),

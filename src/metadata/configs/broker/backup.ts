@@ -82,6 +82,13 @@ export const backupConfigs = {
     ...OWN,
     doc: "Id, alias or ARN of the key for server-side encryption with aws:kms or aws:kms:dsse. Default: the account's own key for S3.",
   }),
+  'backup.restored.at.ms': long(0, {
+    ...OWN,
+    min: 0,
+    update: 'cluster-wide',
+    importance: 'LOW',
+    doc: 'A restore sets this to its time, in milliseconds since 1970. No group offset expires within offsets.retention.minutes of it.',
+  }),
   'backup.archive.begun': text('', {
     ...OWN,
     update: 'cluster-wide',

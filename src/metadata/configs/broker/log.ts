@@ -54,7 +54,7 @@ export const logConfigs = {
   'log.retention.ms': long(null, {
     importance: 'HIGH',
     update: CLUSTER,
-    doc: 'Age of its newest record at which a segment is deleted; -1 keeps it forever, and 0 is refused. Default: log.retention.minutes.',
+    doc: 'Age at which a segment is deleted, counted from the later of its newest timestamp and its last append; -1 keeps it forever, and 0 is refused. Default: log.retention.minutes.',
   }),
   'log.retention.minutes': int(null, {
     importance: 'HIGH',

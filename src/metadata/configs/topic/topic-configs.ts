@@ -98,7 +98,7 @@ export const retentionConfigs = {
   }),
   'retention.ms': long(604_800_000, {
     min: -1,
-    doc: 'Age of its newest record at which a segment is deleted under the policy delete; -1 keeps it forever.',
+    doc: 'Age at which a segment is deleted under the policy delete, counted from the later of its newest timestamp and its last append; -1 keeps it forever.',
   }),
   'retention.bytes': long(-1, {
     doc: 'Size of a partition beyond which its oldest segments are deleted under the policy delete; -1 is no limit. It counts for each partition, not for the topic.',
@@ -161,7 +161,7 @@ export const segmentConfigs = {
   }),
   'segment.ms': long(604_800_000, {
     min: 1,
-    doc: 'Age at which a segment is closed even if it is not full, so that retention and compaction can process its records. It is checked at each append, by the timestamps of the records.',
+    doc: 'Age at which a segment is closed even if it is not full, so that retention and compaction can process its records. It is checked at each append, by the timestamps of the records and by the clock.',
   }),
   'segment.jitter.ms': long(0, {
     min: 0,
