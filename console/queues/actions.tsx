@@ -3,14 +3,14 @@ import type { ComponentChildren } from 'preact'
 import { Confirm } from '../parts/confirm.tsx'
 import { Problem } from '../parts/text.tsx'
 import { change } from '../state/calls.ts'
-import type { Done, JobQueueDetail } from '../state/contract.ts'
+import type { Done, JobQueueDetail, ListedJob } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { href } from '../state/route.ts'
 
 /** What the user is about to do. `dead` and `ends` are those of the moment of the click. */
 export type Action =
   | { kind: 'pause' | 'resume' | 'cancelAll' | 'deleteQueue' }
-  | { kind: 'cancel' | 'retry' | 'delete'; id: string }
+  | { kind: 'cancel' | 'retry' | 'delete'; job: ListedJob }
   | { kind: 'retryAll' | 'deleteAll'; dead: number; ends: number[] }
   | { kind: 'runSchedule' | 'removeSchedule'; name: string }
 
@@ -59,7 +59,7 @@ export function ConfirmAction({ action, detail, onDone, onClose }: Props) {
 
 function questionOf(action: Action, detail: JobQueueDetail): Question {
   const { queue } = detail
-  if ('id' in action) return aboutJob(queue, action.kind, action.id)
+  if ('job' in action) return aboutJob(queue, action.kind, action.job)
   switch (action.kind) {
     case 'retryAll':
       return {
@@ -123,20 +123,21 @@ function questionOf(action: Action, detail: JobQueueDetail): Question {
   }
 }
 
-function aboutJob(queue: string, kind: 'cancel' | 'retry' | 'delete', id: string): Question {
+function aboutJob(queue: string, kind: 'cancel' | 'retry' | 'delete', job: ListedJob): Question {
+  const { id, origin, token } = job
   const sentence = (text: string) => ['Job ', <code>{id}</code>, ` ${text}`]
   if (kind === 'cancel') {
     return {
       action: 'Cancel the job',
       consequence: sentence(`${IS_LOST} If it has started already, nothing changes.`),
-      run: () => change('cancelJob', { queue, id }),
+      run: () => change('cancelJob', { queue, id, token }),
     }
   }
   const isRetry = kind === 'retry'
   return {
     action: isRetry ? 'Run the dead letter again' : 'Delete the dead letter',
     consequence: sentence(isRetry ? RUNS_AGAIN : IS_LOST),
-    run: () => change(isRetry ? 'retryLetters' : 'deleteLetters', { queue, id, ends: [] }),
+    run: () => change(isRetry ? 'retryLetters' : 'deleteLetters', { queue, id, origin, ends: [] }),
     isHarmless: isRetry,
   }
 }

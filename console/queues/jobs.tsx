@@ -129,9 +129,13 @@ function columnsOf(
 }
 
 function actionColumn(state: JobState, onAction: OnAction): Column<ListedJob> {
-  const buttons = ({ id, isForeign }: ListedJob) =>
-    actionsOn(state, isForeign).map(([text, kind]) => (
-      <button class="link" aria-label={`${text}: ${id}`} onClick={() => onAction({ kind, id })}>
+  const buttons = (job: ListedJob) =>
+    actionsOn(state, job.isForeign).map(([text, kind]) => (
+      <button
+        class="link"
+        aria-label={`${text}: ${job.id}`}
+        onClick={() => onAction({ kind, job })}
+      >
         {text}…
       </button>
     ))
@@ -155,7 +159,7 @@ function WholeJob(props: Props & { job: ListedJob; onClose: () => void }) {
   const { id, timeMs, attempts, interruptions, value, error, stack } = job
   const act = (kind: 'cancel' | 'retry' | 'delete'): void => {
     onClose()
-    onAction({ kind, id })
+    onAction({ kind, job })
   }
   return (
     <Dialog title={STATES[state].one} onClose={onClose} isWide>

@@ -47,10 +47,6 @@ export class Ledger {
   readonly dueTimes: DueTimes
   /** When `pause` has resolved. Infinity from the next call of `resume`. */
   pausedMs = Infinity
-  /** From when the queue is known to have rows. */
-  rowsSinceMs: number
-  /** How often `cancel` may wrongly have said true of a job that was done, in a way that the limits name. */
-  wrongCancelCount = 0
   /** Also those whose process has died. */
   readonly running = new Set<Job<Entry>>()
   readonly #cancellations: Cancellations
@@ -64,7 +60,6 @@ export class Ledger {
 
   constructor(scene: Scene) {
     this.#scene = scene
-    this.rowsSinceMs = scene.profile.queue.isOld ? Infinity : 0
     this.#prng = scene.world.prng('jobs')
     this.dueTimes = new DueTimes(scene)
     this.#emptyings = new Emptyings(scene)
@@ -164,8 +159,6 @@ export class Ledger {
     world.note(`operator: cancels ${entry.id}`)
     return (isCancelled) => {
       note(isCancelled)
-      const mayBeWrong = !entry.hasOwnId && entry.isDone && !this.isUndisturbed
-      if (isCancelled && mayBeWrong) this.wrongCancelCount += 1
       const known = entry.hasOwnId ? knownState(Number(isCancelled)) : null
       if (known !== null && isCancelled !== (known === 'delayed')) {
         throw new Violation('cancel', `it says ${isCancelled} of ${entry.id}, which is ${known}`)
@@ -194,8 +187,7 @@ export class Ledger {
       if (count === null) return note(null)
       const unstarted = stored.filter((it) => !it.isJob)
       // Without a row, a job that a dead worker had received counts as running.
-      const isExact = (it: Entry): boolean =>
-        this.isUndisturbed || (it.hasOwnId && it.addedMs > this.rowsSinceMs)
+      const isExact = (it: Entry): boolean => this.isUndisturbed || it.hasOwnId
       const cancelled = unstarted.filter(
         (it) => this.#isDelayed(it) || (it.addedMs > this.pausedMs && isExact(it)),
       )
@@ -226,9 +218,7 @@ export class Ledger {
   getting(id: string): (status: JobStatus | null) => JobStatus | null {
     const knownState = this.#watch(id)
     const before = this.#entriesOf(id)
-    const hasRow =
-      before.some((it) => it.confirmedMs < Infinity) &&
-      before.every((it) => it.addedMs > this.rowsSinceMs)
+    const hasRow = before.some((it) => it.confirmedMs < Infinity)
     return (status) => {
       const [entries, known, state] = [
         this.#entriesOf(id),

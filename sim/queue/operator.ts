@@ -32,7 +32,7 @@ export class Operator {
 
   /** Resolves when the faults have ended, and all its calls are answered. */
   async run(): Promise<void> {
-    const { retriesLetters, cancels, pauses, timing, isOld, ownIdChance, cuts, empties } =
+    const { retriesLetters, cancels, pauses, timing, ownIdChance, cuts, empties } =
       this.#scene.profile.queue
     await Promise.all([
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
@@ -41,7 +41,6 @@ export class Operator {
       // Each call excuses the loss of all earlier jobs, so there are few.
       empties && this.#repeat(3_000, () => this.#cancelAll(), 2),
       empties && this.#repeat(6_000, () => this.#cancelAll(), 1),
-      isOld && this.#repeat(8_000, () => this.#upgrade()),
       ownIdChance > 0 && this.#repeat(600, () => this.#get()),
       this.#repeat(4_000, () => this.#count()),
       (cuts?.erases ?? erases(this.#scene.world)) && this.#repeat(2_000, () => this.#erase()),
@@ -101,7 +100,6 @@ export class Operator {
     const counts = JSON.stringify(await program?.call((queue) => queue.counts()))
     const dead = (await lettersOf(this.#client)).length
     if (counts !== JSON.stringify({ waiting: 0, delayed: 0, dead })) return `counts says ${counts}`
-    if (ledger.rowsSinceMs === Infinity) return null
     const ids = [...ledger.ownIds]
     const jobs = await program?.call((queue) =>
       Promise.all(ids.map((id) => queue.get(id).then(ledger.getting(id)))),
@@ -113,7 +111,7 @@ export class Operator {
     const shared = new SharedState(this.#client, LAYOUT)
     try {
       const summary = await shared.summary()
-      return summary?.delayed === 0 && summary.waiting <= ledger.wrongCancelCount
+      return summary?.delayed === 0 && summary.waiting === 0
         ? null
         : `counts subtracts ${JSON.stringify(summary)}`
     } catch (error) {
@@ -127,7 +125,7 @@ export class Operator {
   /** Call it when the queue is empty and its programs have ended. Nothing moves, so answers are exact. */
   async checkWithoutWorkers(): Promise<void> {
     const [scene, prng] = [this.#scene, this.#prng]
-    if (this.#ledger.rowsSinceMs === Infinity || scene.profile.queue.restores) return
+    if (scene.profile.queue.restores) return
     // These programs repeat no call.
     Object.assign(scene.world.network.options, { cutChance: 0, stallChance: 0 })
     const process = scene.world.machine('last').process('last')
@@ -160,12 +158,6 @@ export class Operator {
     process.kill()
   }
 
-  async #upgrade(): Promise<void> {
-    if (!(await this.#anyProgram()?.call((queue) => queue.upgrade().then(() => true)))) return
-    this.#ledger.rowsSinceMs = Math.min(this.#ledger.rowsSinceMs, this.#scene.world.nowMs)
-    this.#scene.count('upgrades')
-  }
-
   async #erase(): Promise<void> {
     const onError = (error: unknown): void => {
       if (isRefusedByFault(error)) return
@@ -178,7 +170,7 @@ export class Operator {
 
   async #get(): Promise<void> {
     const ids = [...this.#ledger.ownIds].slice(-8)
-    if (ids.length === 0 || this.#ledger.rowsSinceMs === Infinity) return
+    if (ids.length === 0) return
     const id = this.#prng.pick(ids)
     await this.#anyProgram()?.call((queue) => queue.get(id).then(this.#ledger.getting(id)))
   }

@@ -73,7 +73,7 @@ export interface QueuePlan {
   readonly hasUnwritableTopics: boolean
   /** The nodes back up often, and in the end a point is restored (`restored.ts`). */
   readonly restores: boolean
-  /** Highwater 0.3 has created the queue, and it is upgraded at some time, or never. */
+  /** The shared state begins at version 1, and has jobs before a program migrates it. */
   readonly isOld: boolean
   /** The run has the second queue of `results.ts`. */
   readonly asksForResults?: boolean

@@ -49,7 +49,7 @@ export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup
 
   const process = machine.process('app')
   const client = scene.clientOn(process, undefined, undefined, plans)
-  const losesJobs = !profile.queue.isOld && profile.seed % 3 === 0
+  const losesJobs = profile.seed % 3 === 0
   const { runs, known } = await addAgainAndDrain(scene, client, ledger.ownIds, losesJobs)
   const letters = await lettersOf(client)
   for (const letter of letters) ledger.checkLetter(letter)
@@ -90,9 +90,7 @@ async function addAgainAndDrain(
   })
   await queue.removeSchedule(SCHEDULE)
   await queue.resume()
-  const rows = scene.profile.queue.isOld
-    ? []
-    : await Promise.all(Array.from(ids, (id) => queue.get(id)))
+  const rows = await Promise.all(Array.from(ids, (id) => queue.get(id)))
   if (losesJobs) {
     const partitions = await partitionsOf(client, [LAYOUT.name, LAYOUT.delayed], null)
     await deleteRecords(

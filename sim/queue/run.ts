@@ -3,12 +3,14 @@ import { createTopic } from '../../src/client/admin/index.ts'
 import { KafkaError, isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { Producer } from '../../src/client/producer/index.ts'
+import { LogError } from '../../src/log/index.ts'
 import {
   GROUP_VERSION,
   OFFSETS_TOPIC,
   SHARE_STATE_TOPIC,
   SHARE_VERSION,
 } from '../../src/metadata/index.ts'
+import { ReplicatedLog } from '../../src/replicated/index.ts'
 import { featureRecords } from '../cluster/cluster.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { clientOf } from '../cluster/workload.ts'
@@ -61,11 +63,31 @@ export class QueueScenario extends Scenario<Scene> {
     this.spawn(this.keepNodesRunning())
     await scene.until(() => (cluster.isUp ? null : 'a node is down'))
     if (hasTopic) await this.#createTopic(ORDERS, 2)
-    if (this.profile.queue.isOld) await this.#createTopic(LAYOUT.delayed, 20)
+    if (this.profile.queue.isOld) await this.#beginAtVersion1()
     for (const topic of cuts?.flushesProgress ? [OFFSETS_TOPIC, SHARE_STATE_TOPIC] : [])
       await this.#createTopic(topic, 2, { 'flush.before.ack': 'true' })
     if (cuts?.hasBacklog) await this.#fillBacklog()
     if (this.profile.queue.asksForResults) this.#askForResults = await new Results(scene).setUp()
+  }
+
+  /** The first program only adds jobs, which migrates nothing, unless it has a schedule to set. */
+  async #beginAtVersion1(): Promise<void> {
+    await this.scene.until(async () => {
+      const client = this.scene.clientOn(this.inspector.process)
+      try {
+        const log = await ReplicatedLog.open(client, LAYOUT.state, {})
+        await log.commit('{"type":"claim","jobs":[]}').finally(() => log.close())
+        return null
+      } catch (error) {
+        if (!(error instanceof LogError)) throw error
+        return error.message
+      }
+    })
+    if (this.profile.queue.cuts?.hasBacklog) return
+    const program = this.#startProgram(0)
+    await this.poller.until('an open queue', () => program.isReady)
+    await this.sleep(1_000)
+    this.scene.count('queues to migrate')
   }
 
   async #fillBacklog(): Promise<void> {

@@ -5,13 +5,12 @@ import { FinalError } from '../queue/errors.ts'
 import { JobQueue } from '../queue/job-queue.ts'
 import * as queueLibrary from '../queue/package/index.ts'
 import { layoutOf } from '../queue/storage/layout.ts'
-import { NEW_QUEUE_MARK } from '../queue/storage/setup.ts'
 import { checkMachine } from '../replicated/check.ts'
 import { openReplicatedStore, ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
 import { LIST } from '../replicated/log-world.fixture.ts'
 import * as logLibrary from '../replicated/package/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
-import { alterConfigs, createTopic } from './admin/index.ts'
+import { createTopic } from './admin/index.ts'
 import { ClientWorld } from './client-world.fixture.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { FetchLoop } from './consumer/index.ts'
@@ -79,12 +78,6 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
   const later = await queue.add('later', { delayMs: 3_600_000 })
   await queue.add('known', { id: 'known' })
   for (const name of ['old', 'kept']) await queue.schedule(name, HOURLY, '')
-  const released = await world.openQueue(client(), 'released')
-  const unmarked = [{ ...NEW_QUEUE_MARK, value: null }]
-  await alterConfigs(client(), { kind: 'topic', name: 'released.delayed' }, unmarked, false)
-  await world.sleep(500)
-  await released.add('job', { id: 'id' })
-  await expect(released.get('id')).rejects.toThrow('upgrade')
   const past = await ReplicatedMachine.open(client(), 'past', LIST_2)
   await past.commit('first')
   const [reader, acking] = [await past.openReader('reads'), await past.openReader('acks')]
@@ -118,7 +111,6 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     result: answering.result('id'),
     idle: other.idle(),
     erase: erasedQueue.erase(),
-    upgrade: released.upgrade().then(() => released.get('id')),
     runSchedule: queue.runSchedule('kept'),
     work: new Promise((resolve) => other.work(resolve)),
     schedule: other.schedule('new', HOURLY, ''),
@@ -241,7 +233,6 @@ it(
       history: () => caller.history('id'),
       result: () => caller.result('id'),
       counts: () => caller.counts(),
-      upgrade: () => caller.upgrade(),
       runSchedule: () => caller.runSchedule('hourly'),
       async addAndCancel(id) {
         expect([await caller.addIfAbsent('', { id }), await caller.cancel(id)]).toEqual([

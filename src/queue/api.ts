@@ -19,8 +19,8 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
   /** How many partitions a new queue gets. Default: 1. */
   readonly partitions?: number | undefined
   /**
-   * Default: JSON, which rejects a value that would lose data, such as a Map. `richJson` supports
-   * more types.
+   * Default: JSON, which rejects a value that would not come back as it is, such as a Date or an
+   * instance of a class. `richJson` keeps more types.
    */
   readonly codec?: Codec<T> | undefined
   /**
@@ -59,8 +59,8 @@ export interface Queue<T = unknown> {
   addIfAbsent(value: T, options: AddOptions & { readonly id: string }): Promise<boolean>
   /**
    * The newest job that has this id from `add`'s option or from a schedule. Null if there is none, or
-   * if it was forgotten, which happens a day after the job and its `uniqueForMs` have ended. An id
-   * that `add` has generated is not known, and the first call with one warns (`GENERATED_ID`).
+   * if it was forgotten, which happens a day after the job and its `uniqueForMs` have ended. Rejects
+   * with `UNSUITABLE` for a generated id, because the queue keeps no state for those.
    */
   get(id: string): Promise<JobStatus | null>
   /** What has become of the jobs with this id, oldest first. It needs the option `keepHistoryMs`. */
@@ -106,11 +106,6 @@ export interface Queue<T = unknown> {
    */
   idle(options?: IdleOptions): Promise<void>
   /**
-   * Gives a queue that Highwater 0.3 or earlier has created the present format, for good. Rejects with
-   * `REFUSED` while it has such workers. Afterwards those releases can only add jobs.
-   */
-  upgrade(): Promise<void>
-  /**
    * Removes finished and cancelled jobs, deleted dead letters and removed schedules from the disks of
    * all brokers. Waiting jobs are copied forward for that, while workers go on. It waits for the jobs
    * that run, so a handler of this queue must not await it. Rejects with `REFUSED` if the queue has
@@ -126,13 +121,14 @@ export interface Queue<T = unknown> {
   /**
    * Resolves with true if the job was waiting or delayed. It then will not start, and an `id` that
    * was passed to `add` can be used again, unless the job has been a dead letter. Resolves with
-   * false, and changes nothing, if the job is running, done, a dead letter or unknown.
+   * false, and changes nothing, if the job is running, done, a dead letter or unknown. Rejects with
+   * `UNAVAILABLE` if it cannot tell.
    */
   cancel(id: string): Promise<boolean>
   /**
    * Cancels all waiting and delayed jobs, also those that wait for a retry, and resolves with their
    * number. Running jobs, dead letters, schedules and the records of `topic` stay. Rejects with
-   * `REFUSED` while the queue has a worker of Highwater 0.6 or earlier.
+   * `REFUSED` while another client takes jobs from the queue's share group.
    */
   cancelAll(): Promise<number>
   /**
@@ -217,7 +213,7 @@ export interface AddOptions {
   /**
    * The job's id, which also deduplicates; up to 500 characters. Of all calls with the same id
    * within `uniqueForMs`, from any process, only the first adds a job. So a failed call is safe to
-   * retry.
+   * retry. A queue that remembers five million ids refuses further ones with `TOO_LARGE`.
    */
   readonly id?: string | undefined
   /**

@@ -74,9 +74,9 @@ it('option validation rejects every unknown option, and throws only QueueError',
   const known = fc.constantFrom(...Object.keys(RULES))
   fc.assert(
     fc.property(known, unknown, fc.anything({ withNullPrototype: true }), (key, other, value) => {
-      fc.pre(!Object.hasOwn(RULES, other))
+      fc.pre(!Object.hasOwn(RULES, other) && value !== undefined)
       expect(refusalOf({ [key]: value }) ?? key).toContain(key)
-      expect(refusalOf({ [other]: value })).toContain(`the option '${other}': allowed are`)
+      expect(refusalOf({ [other]: value })).toContain(`it has no option '${other}'`)
     }),
   )
 })

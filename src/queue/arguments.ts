@@ -3,6 +3,7 @@
  * could lose or repeat jobs.
  */
 import { types } from 'node:util'
+import { optionsProblem } from '../base/index.ts'
 import { CONNECTION_OPTIONS, isText, ofType, integerBetween } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
 import type {
@@ -110,50 +111,45 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
 
 const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: integerBetween(0, YEAR_MS) }
 
+/** Throws QueueError. */
+export function closeOptionsOf(action: string, argument: unknown): CloseOptions {
+  const { timeoutMs } = (types.isNativeError(argument) ? {} : Object(argument)) as CloseOptions
+  checkOptions(action, isMeantAsOptions(argument) ? argument : { timeoutMs }, CLOSE_OPTIONS)
+  return { timeoutMs }
+}
+
 /**
- * As a listener, `close` gets a foreign argument, such as an event, an error or a server, and must
- * still close. So only a wrong `timeoutMs` throws QueueError, and a misspelt one causes a warning.
+ * Throws QueueError if the argument after a call's last has options, which would be dropped.
+ *
+ * @param form how the call is written
  */
-export function closeOptionsOf(
-  action: string,
-  argument: unknown,
-  warn: (code: string, message: string) => void,
-): CloseOptions {
-  if (typeof argument !== 'object' || argument === null || types.isNativeError(argument)) return {}
-  const options: Required<CloseOptions> = { timeoutMs: (argument as CloseOptions).timeoutMs }
-  checkOptions(action, options, CLOSE_OPTIONS)
-  const unknown = Object.keys(argument).find((key) => !Object.hasOwn(options, key))
-  if (unknown !== undefined && argument.constructor?.name === 'Object') {
-    warn(
-      'UNKNOWN_OPTION',
-      `The option '${unknown}' has no effect on the call to ${action}: it takes timeoutMs`,
-    )
-  }
-  return options
+export function refuseSurplusOptions(action: string, form: string, surplus: unknown): void {
+  if (isMeantAsOptions(surplus))
+    checkOptions(`${action} with an argument after ${form}`, surplus, {})
+}
+
+/** A callback or a listener gets arguments that are not meant for it: an index, an event, a server. */
+function isMeantAsOptions(argument: unknown): argument is object {
+  if (typeof argument !== 'object' || argument === null) return false
+  const isPlain = (argument.constructor?.name ?? 'Object') === 'Object'
+  return isPlain && !Object.values(argument).some((it) => typeof it === 'function')
 }
 
 /**
  * Throws QueueError for an unknown or invalid option. The message begins with "Cannot <action>",
  * and quotes a value only if it is a number, because any other value may be a secret.
  *
- * @param advice is appended for an unknown option
+ * @param advice for an unknown option
  */
 export function checkOptions(
   action: string,
   options: unknown,
   rules: Rules<object>,
-  advice = '',
+  advice?: string,
 ): void {
-  if (typeof options !== 'object' || options === null) {
-    throw invalidArgumentError(`Cannot ${action}: its options must be an object`)
-  }
-  for (const [key, value] of Object.entries(options)) {
-    if (!Object.hasOwn(rules, key)) {
-      const allowedKeys = Object.keys(rules).join(', ')
-      throw invalidArgumentError(
-        `Cannot ${action} with the option '${key}': allowed are ${allowedKeys}${adviceOnOption(key) || advice}`,
-      )
-    }
+  const problem = optionsProblem(options ?? null, rules, (key) => adviceOnOption(key) ?? advice)
+  if (problem !== null) throw invalidArgumentError(`Cannot ${action}: ${problem}`)
+  for (const [key, value] of Object.entries(options as object)) {
     const rule = (rules as Record<string, Rule>)[key]
     if (value === undefined || rule?.isValid(value)) continue
     const description = typeof value === 'number' ? `${key} ${value}` : `this value of ${key}`

@@ -47,7 +47,7 @@ test(
       ...given
     ) {
       const result = await commitIfMachineOpen.apply(this, given)
-      if (given[0] === 'take' && takeCount++ === 0) {
+      if (given[0] === 'start' && takeCount++ === 0) {
         await gate.promise
         return null
       }

@@ -1,20 +1,17 @@
 /** The simulator's profile `queue` also calls `cancelAll` under faults. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { filesWith, MARK } from '../../test/harness/traces.ts'
 import { createTopic } from '../client/admin/index.ts'
 import { Membership } from '../client/consumer/index.ts'
-import { patternTypes } from '../metadata/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import type { Queue } from './api.ts'
 import { CANCEL_ALL_TESTS } from './cancel-all-suite.fixture.ts'
 import { QueueError } from './errors.ts'
-import { failureOf, inWorld } from './queue-world.fixture.ts'
-import type { QueueWorld } from './queue-world.fixture.ts'
+import { failureOf, inWorld, openAsManager } from './queue-world.fixture.ts'
 import { expectCounts } from './rows-suite.fixture.ts'
-import { entryOf, takenKey } from './state/emptying.ts'
-import { MEMBER_ID_PREFIX } from './state/members.ts'
 import { SharedState } from './state/shared-state.ts'
+import { positionOf } from './state/stored.ts'
+import { version1Of } from './state/version-1.fixture.ts'
 import { findBacklogs } from './storage/backlog.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf } from './storage/layout.ts'
@@ -46,37 +43,19 @@ async function fill(queue: Queue<string>, count = 1, value = 'old'): Promise<str
   )
 }
 
-/** For a user who may not delete the records of the jobs. */
-async function openAsManager(world: QueueWorld): Promise<Queue<string>> {
-  const prefixed = (resourceName: string) => ({
-    resourceName,
-    resourcePatternType: patternTypes.PREFIXED,
-  })
-  const creations = [
-    ...['READ TOPIC', 'DESCRIBE_CONFIGS TOPIC', 'DESCRIBE GROUP', 'DESCRIBE_CONFIGS GROUP'].flatMap(
-      (it) => ['q', 'dlq.q'].map((name) => grant('alice', it, prefixed(name))),
-    ),
-    grant('alice', 'ALL TOPIC', prefixed('q.queue-state')),
-  ]
-  await ask(await world.admin(), 'CreateAcls', { creations })
-  await world.sleep(1_000)
-  return world.open('q', {}, world.client('alice'))
-}
-
 function workOn(queue: Queue<string>): string[] {
   const ran: string[] = []
   queue.work(({ value }) => void ran.push(value))
   return ran
 }
 
-test.for(['new', 'old'])(
-  'in the %s format, a later worker deletes the records that the caller may not, and takes few of them',
+test.for(['new', 'migrated'])(
+  'in a %s queue, a later worker deletes the records that the caller may not, and takes few of them',
   CI,
-  (format) =>
+  (kind) =>
     inWorld(async (world) => {
-      const delayed = { name: 'q.delayed', partitions: 20, configs: { 'retention.ms': '-1' } }
-      if (format === 'old') await createTopic(world.client(), delayed)
       const queue = await world.open<string>('q', { partitions: 2 })
+      if (kind === 'migrated') await version1Of(world.client(), 'q')
       const ids = await fill(queue, 600)
       for (const id of ids.slice(0, 4)) await queue.cancel(id)
       await queue.pause()
@@ -112,7 +91,7 @@ test(
       ...given
     ) {
       const result = await commit.apply(this, given)
-      return given[0] === 'enrol' ? new Promise(kill) : result
+      return given[0] === 'advance' ? new Promise(kill) : result
     })
     void caller.cancelAll()
     expect((await failureOf(queue.result('id 1')))?.code).toBe('JOB_CANCELLED')
@@ -180,8 +159,10 @@ test(
     await queue.add('old')
     await queue.pause()
     const partition = `${(await findBacklogs(client, layout, 'waiting'))[0]?.topicUuid}-0`
-    const ends = [entryOf({ number: 1, partition, leaderEpoch: 0, from: 0, fromEpoch: 0, end: 50 })]
-    await new SharedState(client, layout).commit('enrol', { members: [], asksForAll: true, ends })
+    const positions = [
+      positionOf.mark({ number: 1, partition, leaderEpoch: 0, from: 0, fromEpoch: 0, end: 50 }),
+    ]
+    await new SharedState(client, layout).commit('advance', { checksAllJobs: true, positions })
     world.node(1).process.kill()
     await world.start(1)
     await queue.add('new')
@@ -215,16 +196,16 @@ test(
 )
 
 test(
-  'cancelAll changes nothing beside a worker of 0.6, or if it is given an argument',
+  'cancelAll changes nothing beside a worker of another client, or if it is given an argument',
   inWorld(async (world) => {
     const queue = await world.open<string>('q')
     await fill(queue)
     const withState = queue.cancelAll('delayed')
     expect((await failureOf(withState))?.code).toBe('INVALID_ARGUMENT')
-    const options = { groupId: 'q', topics: ['q'], memberIdPrefix: MEMBER_ID_PREFIX, warn() {} }
+    const options = { groupId: 'q', topics: ['q'], warn() {} }
     const member = new Membership(world.client(), 'share', options)
     await world.sleep(2_000)
-    await expect(queue.cancelAll()).rejects.toThrow('workers of Highwater 0.6 or earlier')
+    await expect(queue.cancelAll()).rejects.toThrow('no workers of this release')
     await member.leave()
     expect(await queue.cancelAll()).toBe(4)
   }),
@@ -263,8 +244,11 @@ test.for([0, 1])(
       const [client, layout] = [world.client(), layoutOf('q')]
       await queue.pause()
       const partition = `${(await findBacklogs(client, layout, 'waiting'))[0]?.topicUuid}-0`
-      const ends = [partition, takenKey(partition, 0)].map((key) => [key, 50] as const)
-      await new SharedState(client, layout).commit('enrol', { members: [], asksForAll: true, ends })
+      const positions = [
+        positionOf.acquired(partition, 50),
+        positionOf.acquiredInEpoch(partition, { leaderEpoch: 0, end: 50 }),
+      ]
+      await new SharedState(client, layout).commit('advance', { checksAllJobs: true, positions })
       world.node(1).process.kill()
       await world.start(1)
       const ran = workOn(queue)
@@ -292,7 +276,7 @@ test(
     const slow = failureOf(queue.cancel(generated))
     await world.until(() => scans.mock.calls.length > 0)
     const error = new QueueError('UNAVAILABLE', 'No answer')
-    vi.spyOn(SharedState.prototype, 'commitToRows').mockRejectedValueOnce(error)
+    vi.spyOn(SharedState.prototype, 'commitOnce').mockRejectedValueOnce(error)
     const answers = Promise.all([failureOf(queue.cancel('id 0')), queue.cancel('id 1')])
     expect(await Promise.race([answers, world.sleep(5_000)])).toEqual([error, true])
     gate.reject(error)

@@ -4,46 +4,36 @@ import { plainJson, richJson } from './codecs.ts'
 
 const roundTrip = (value: unknown): unknown => richJson.decode(Buffer.from(richJson.encode(value)))
 
+class Price {
+  readonly #cents = 1
+  cents = () => this.#cents
+}
+
 describe('the default codec', () => {
   it.each([
     ['Map', new Map([[1, 2]])],
     ['Set', new Set([1])],
-    ['Error', new TypeError('no')],
+    ['TypeError', Object.assign(new TypeError('no'), { code: 'E' })],
     ['number NaN', NaN],
     ['number -Infinity', -Infinity],
-    ['invalid Date', new Date(NaN)],
+    ['Date', new Date(0)],
+    ['Buffer', Buffer.from('a')],
+    ['Float32Array', Float32Array.of(0.5)],
+    ['Price', new Price()],
+    ['URL', new URL('https://example.com')],
+    ['function value', () => {}],
     ['DataView', new DataView(new ArrayBuffer(1))],
     ['ArrayBuffer', new ArrayBuffer(1)],
     ['RegExp', /a/],
     ['Promise', Promise.resolve(1)],
   ])('refuses the %s, and says where it is', (type, value) => {
-    const encode = () => plainJson(() => {}).encode({ order: [1, { item: value }] })
-    expect(encode).toThrow(`JSON would destroy the ${type} at order.1.item`)
+    const encode = () => plainJson.encode({ order: [1, { item: value }] })
+    expect(encode).toThrow(new RegExp(`JSON cannot keep the ${type} at order.1.item.*richJson`))
   })
 
-  it.each([
-    ['Uint8Array', Uint8Array.of(1)],
-    ['Float32Array', Float32Array.of(0.5)],
-    ['Error', Object.assign(new TypeError('no'), { code: 'E' })],
-  ])('stores the data of the %s as JSON does, with a warning', (type, value) => {
-    const warnings: string[] = []
-    const text = plainJson((it) => warnings.push(it)).encode([value, value])
-    expect([text, warnings]).toEqual([JSON.stringify([value, value]), [type]])
-  })
-
-  it('encodes lossless values just as JSON does, and warns once for a Date and once for a Buffer', () => {
-    class Order {
-      id = 1
-      send = (): void => {}
-    }
-    const warnings: string[] = []
-    const codec = plainJson((type) => warnings.push(type))
-    const plain = [new Order(), new URL('https://example.com'), { none: undefined }, [undefined]]
-    expect([codec.encode(plain), warnings]).toEqual([JSON.stringify(plain), []])
-    expect(codec.encode([Object(1), Object(false)])).toBe('[1,false]')
-    const changed = [new Date(0), Buffer.from('a'), new Date(1), Buffer.from('b')]
-    for (const value of changed) expect(codec.encode({ value })).toBe(JSON.stringify({ value }))
-    expect(warnings).toEqual(['Date', 'Buffer'])
+  it('encodes other values just as JSON does', () => {
+    const plain = [{ none: undefined, text: 'ü' }, Object.create(null), [1.5, null, true]]
+    expect(plainJson.encode(plain)).toBe(JSON.stringify(plain))
   })
 })
 
@@ -61,16 +51,16 @@ describe('richJson', () => {
     fc.assert(
       fc.property(values, (value) => {
         expect(roundTrip(value)).toStrictEqual(value)
-        expect(roundTrip([{ toJSON: () => value }])).toStrictEqual([value])
       }),
       { seed: 1 },
     )
   })
 
-  it('calls toJSON as JSON does', () => {
-    const itself = { id: 1, toJSON: (): unknown => itself }
-    const value = { itself, named: { toJSON: (key: string) => key }, none: { toJSON() {} } }
-    expect(richJson.encode(value)).toBe(JSON.stringify(value))
+  it.each([
+    ['Price', new Price()],
+    ['object with a method toJSON', { toJSON: () => 1 }],
+  ])('refuses the %s, as the default codec does', (type, value) => {
+    expect(() => richJson.encode(new Map([[1, value]]))).toThrow(`cannot keep the ${type}`)
   })
 
   it('decodes any JSON with forged tags, into a value that is no larger than its text', () => {
@@ -115,7 +105,7 @@ describe('richJson', () => {
 
   it('writes plain values as plain JSON, and refuses an Error and a cycle', () => {
     expect(richJson.encode({ a: [1, 'b'] })).toBe('{"a":[1,"b"]}')
-    expect(() => richJson.encode(new Set([new Error('no')]))).toThrow('would destroy the Error')
+    expect(() => richJson.encode(new Set([new Error('no')]))).toThrow('cannot keep the Error')
     const cycle = new Map<string, unknown>()
     expect(() => richJson.encode(cycle.set('self', cycle))).toThrow('contains itself')
   })

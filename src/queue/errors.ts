@@ -1,10 +1,11 @@
 /** The errors that a queue throws or reports, and those that a handler may throw. */
+import { optionsProblem } from '../base/index.ts'
 
 /**
  * - `INVALID_ARGUMENT`, `TOO_LARGE`, `CLOSED`: the call has changed nothing.
  * - `NOT_ALLOWED`: a login has failed, or an ACL denies the operation.
  * - `UNSUITABLE`: the cluster is unsafe for a queue: its configuration or version could lose jobs.
- *   Or the call needs `upgrade()` or the option `keepHistoryMs` first.
+ *   Or the call needs the option `keepHistoryMs`, or a job with an id of your own.
  * - `UNAVAILABLE`: the cluster does not respond, or is temporarily unable to serve the request.
  * - `REFUSED`: the cluster has rejected the request for another reason.
  * - `JOB_FAILED`: only for `onError`. A job has failed, and will be retried.
@@ -64,6 +65,12 @@ export class RetryError extends Error {
   readonly delayMs: number
 
   constructor(message: string, options: { readonly delayMs: number; readonly cause?: unknown }) {
+    const problem = optionsProblem(options, { delayMs: true, cause: true })
+    if (problem !== null)
+      throw new QueueError(
+        'INVALID_ARGUMENT',
+        `Cannot make the RetryError '${message}': ${problem}`,
+      )
     super(message, options)
     this.delayMs = options.delayMs
   }

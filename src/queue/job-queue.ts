@@ -36,15 +36,15 @@ import {
   invalidArgumentError,
   JOB_ID,
   JOB_STATE,
+  refuseSurplusOptions,
   RESULT_OPTIONS,
   SCHEDULE_NAME,
   WORK_OPTIONS,
 } from './arguments.ts'
-import { isKeptByRichJson, plainJson } from './codecs.ts'
+import { plainJson } from './codecs.ts'
 import { QueueError } from './errors.ts'
 import { observeAdd } from './instruments.ts'
 import type { ObservedAdd } from './instruments.ts'
-import { refuseSurplusOptions } from './other-libraries.ts'
 import { RepeatedErrors } from './repeated-errors.ts'
 import { JobResults } from './results/job-results.ts'
 import { asQueueError } from './wrap-error.ts'
@@ -52,7 +52,7 @@ import { SharedState } from './state/shared-state.ts'
 import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
 import { JobHistory } from './storage/history.ts'
-import { isIdFromAdd, newIdClaim, newJob, withHeaders } from './storage/job-record.ts'
+import { newIdClaim, newJob, withHeaders } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf, topicsOf } from './storage/layout.ts'
@@ -73,9 +73,10 @@ const CLOSE_TIMEOUT_MS = 30_000
 const REQUEUE_TIMEOUT_MS = 5_000
 /** Further calls of `add` with an id wait, because each takes kilobytes while it is under way. */
 const ID_ADDS_AT_ONCE = 5_000
+/** No id is forgotten early, so this bounds the memory of the workers. */
+const IDS_MAX = 5_000_000
 const IDLE_POLL_MS = 50
-const ADD_FORM = 'add(value, options), without the name that a job has in BullMQ'
-const ADD_ADVICE = `. The call is ${ADD_FORM}`
+const ADD_ADVICE = 'The call is add(value, options), without the name that a job has in BullMQ.'
 
 export class JobQueue<T> implements Queue<T> {
   readonly name: string
@@ -99,7 +100,6 @@ export class JobQueue<T> implements Queue<T> {
   readonly #idAdds = new Semaphore(ID_ADDS_AT_ONCE)
   #results: JobResults | null = null
   #addedCount = 0
-  #hasWarnedOfGeneratedId = false
   /**
    * In-flight operations that need more than one round trip to a broker. A close waits for them.
    */
@@ -126,8 +126,7 @@ export class JobQueue<T> implements Queue<T> {
       warn,
     })
     this.#admin = new QueueAdmin(store.client.patient, store.layout, this.#sharedState)
-    this.#codec =
-      options.codec ?? (plainJson((type) => warnOfJsonConversion(type, this.name)) as Codec<T>)
+    this.#codec = options.codec ?? (plainJson as Codec<T>)
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
   }
 
@@ -186,20 +185,17 @@ export class JobQueue<T> implements Queue<T> {
     return !isDuplicate
   }
 
-  get(id: string): Promise<JobStatus | null> {
+  get(id: string, ...surplus: unknown[]): Promise<JobStatus | null> {
     return this.#call('get a job of', async (action) => {
+      refuseSurplusOptions(action, 'get(id)', surplus[0])
       checkArgument(action, 'id', id, JOB_ID)
-      const status = await this.#admin.get(id)
-      if (status === null && isIdFromAdd(id) && !this.#hasWarnedOfGeneratedId) {
-        this.#hasWarnedOfGeneratedId = true
-        warnOfGeneratedId(id, this.name)
-      }
-      return status
+      return this.#admin.get(id)
     })
   }
 
-  history(id: string): Promise<HistoryEntry[]> {
+  history(id: string, ...surplus: unknown[]): Promise<HistoryEntry[]> {
     return this.#call('read the history of', async (action) => {
+      refuseSurplusOptions(action, 'history(id)', surplus[0])
       checkArgument(action, 'id', id, JOB_ID)
       const entries = await this.#admin.history(id)
       if (entries !== null || this.#history !== null) return entries ?? []
@@ -229,10 +225,9 @@ export class JobQueue<T> implements Queue<T> {
   ): Promise<string> {
     const action = `add a job to queue '${this.name}'`
     if (!this.#acceptsCalls) throw closedError(action)
-    const mayBeName = typeof value === 'string'
-    if (mayBeName) refuseSurplusOptions(action, ADD_FORM, surplus)
+    refuseSurplusOptions(action, 'add(value, options)', surplus)
     if (options !== undefined)
-      checkOptions(action, options, ADD_OPTIONS, mayBeName ? ADD_ADVICE : '')
+      checkOptions(action, options, ADD_OPTIONS, typeof value === 'string' ? ADD_ADVICE : undefined)
     const delayMs = Math.ceil(options?.delayMs ?? 0)
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
     if (options?.id === undefined && options?.uniqueForMs !== undefined) {
@@ -291,27 +286,35 @@ export class JobQueue<T> implements Queue<T> {
     })
   }
 
-  removeSchedule(name: string): Promise<boolean> {
+  removeSchedule(name: string, ...surplus: unknown[]): Promise<boolean> {
     return this.#call('remove a schedule of', (action) => {
+      refuseSurplusOptions(action, 'removeSchedule(name)', surplus[0])
       checkArgument(action, 'name', name, SCHEDULE_NAME)
       return this.#admin.removeSchedule(name)
     })
   }
 
-  runSchedule(name: string): Promise<string | null> {
+  runSchedule(name: string, ...surplus: unknown[]): Promise<string | null> {
     return this.#call('run a schedule of', (action) => {
+      refuseSurplusOptions(action, 'runSchedule(name)', surplus[0])
       checkArgument(action, 'name', name, SCHEDULE_NAME)
       return this.#admin.runSchedule(name)
     })
   }
 
-  async schedules(): Promise<Array<Schedule<T>>> {
-    const schedules = await this.#call('read the schedules of', () => this.#admin.schedules())
+  async schedules(...surplus: unknown[]): Promise<Array<Schedule<T>>> {
+    const schedules = await this.#call('read the schedules of', (action) => {
+      refuseSurplusOptions(action, 'schedules()', surplus[0])
+      return this.#admin.schedules()
+    })
     return schedules.map((it) => ({ ...it, value: this.#tryToDecode(it.value) }))
   }
 
-  async counts(): Promise<JobCounts> {
-    const status = await this.#call('count the jobs of', () => this.#admin.status())
+  async counts(...surplus: unknown[]): Promise<JobCounts> {
+    const status = await this.#call('count the jobs of', (action) => {
+      refuseSurplusOptions(action, 'counts()', surplus[0])
+      return this.#admin.status()
+    })
     const count = (key: keyof JobCounts) =>
       present(status[key], 'status() throws if a count is unavailable')
     return { waiting: count('waiting'), delayed: count('delayed'), dead: count('dead') }
@@ -338,10 +341,6 @@ export class JobQueue<T> implements Queue<T> {
     }
   }
 
-  upgrade(): Promise<void> {
-    return this.#call('upgrade', () => this.#admin.upgrade())
-  }
-
   erase(options: EraseOptions = {}): Promise<void> {
     return this.#call('erase', (action) => {
       checkOptions(action, options, ERASE_OPTIONS)
@@ -351,10 +350,11 @@ export class JobQueue<T> implements Queue<T> {
     })
   }
 
-  async *jobs(state: 'waiting' | 'delayed'): AsyncGenerator<ListedJob<T>> {
+  async *jobs(state: 'waiting' | 'delayed', ...surplus: unknown[]): AsyncGenerator<ListedJob<T>> {
     const action = `list the jobs of queue '${this.name}'`
     if (!this.#acceptsCalls) throw closedError(action)
     checkArgument(action, 'state', state, JOB_STATE)
+    refuseSurplusOptions(action, 'jobs(state)', surplus[0])
     try {
       for await (const { job } of this.#admin.jobs(state)) {
         const { id, value: bytes, attempts } = job
@@ -366,8 +366,9 @@ export class JobQueue<T> implements Queue<T> {
     }
   }
 
-  cancel(id: string): Promise<boolean> {
+  cancel(id: string, ...surplus: unknown[]): Promise<boolean> {
     return this.#call('cancel a job of', (action) => {
+      refuseSurplusOptions(action, 'cancel(id)', surplus[0])
       checkArgument(action, 'id', id, JOB_ID)
       return this.#admin.cancel(id)
     })
@@ -381,21 +382,31 @@ export class JobQueue<T> implements Queue<T> {
     })
   }
 
-  pause(): Promise<void> {
-    return this.#call('pause', () => this.#admin.pause())
+  pause(...surplus: unknown[]): Promise<void> {
+    return this.#call('pause', (action) => {
+      refuseSurplusOptions(action, 'pause()', surplus[0])
+      return this.#admin.pause()
+    })
   }
 
-  resume(): Promise<void> {
-    return this.#call('resume', () => this.#admin.resume())
+  resume(...surplus: unknown[]): Promise<void> {
+    return this.#call('resume', (action) => {
+      refuseSurplusOptions(action, 'resume()', surplus[0])
+      return this.#admin.resume()
+    })
   }
 
-  isPaused(): Promise<boolean> {
-    return this.#call('read the state of', () => this.#admin.isPaused())
+  isPaused(...surplus: unknown[]): Promise<boolean> {
+    return this.#call('read the state of', (action) => {
+      refuseSurplusOptions(action, 'isPaused()', surplus[0])
+      return this.#admin.isPaused()
+    })
   }
 
-  async *deadLetters(): AsyncGenerator<DeadLetter<T>> {
+  async *deadLetters(...surplus: unknown[]): AsyncGenerator<DeadLetter<T>> {
     const action = `read the dead letters of queue '${this.name}'`
     if (!this.#acceptsCalls) throw closedError(action)
+    refuseSurplusOptions(action, 'deadLetters()', surplus[0])
     try {
       const { client, layout } = this.#store
       for await (const letter of readDeadLetters(client.patient, layout)) {
@@ -408,16 +419,16 @@ export class JobQueue<T> implements Queue<T> {
     }
   }
 
-  retryDeadLetters(ids?: readonly string[]): Promise<number> {
-    return this.#removeDeadLetters('retry', ids)
+  retryDeadLetters(ids?: readonly string[], ...surplus: unknown[]): Promise<number> {
+    return this.#removeDeadLetters('retry', ids, surplus[0])
   }
 
-  deleteDeadLetters(ids?: readonly string[]): Promise<number> {
-    return this.#removeDeadLetters('delete', ids)
+  deleteDeadLetters(ids?: readonly string[], ...surplus: unknown[]): Promise<number> {
+    return this.#removeDeadLetters('delete', ids, surplus[0])
   }
 
   async close(options?: CloseOptions): Promise<void> {
-    const closeOptions = closeOptionsOf(`close queue '${this.name}'`, options, warn)
+    const closeOptions = closeOptionsOf(`close queue '${this.name}'`, options)
     if (!this.#isClosing)
       this.#closed.resolve(Promise.race([this.#close(), this.#closeTimedOut.promise]))
     if (closeOptions.timeoutMs !== undefined) void this.#closeWithin(closeOptions.timeoutMs)
@@ -469,6 +480,10 @@ export class JobQueue<T> implements Queue<T> {
     const claim = newIdClaim(entropy, job.id, clock.wallMs(), uniqueForMs)
     this.#store.prepare(job)
     await this.#sharedState.prepareDeduplication()
+    if (this.#sharedState.entryCount >= IDS_MAX) {
+      const message = `Cannot add a job with an id to queue '${this.name}': it remembers ${IDS_MAX} ids already. Lower uniqueForMs, or use several queues`
+      throw new QueueError('TOO_LARGE', message)
+    }
     // The claim tells which topic has the job, and a short delay may have ended by now.
     const jobWithDedupKey = { ...job, claim, dueMs: job.dueMs > clock.wallMs() ? job.dueMs : 0 }
     await this.#store.add(jobWithDedupKey, signal)
@@ -476,8 +491,13 @@ export class JobQueue<T> implements Queue<T> {
     return jobWithDedupKey
   }
 
-  #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
+  #removeDeadLetters(
+    operation: 'retry' | 'delete',
+    ids: readonly string[] | undefined,
+    surplus: unknown,
+  ): Promise<number> {
     return this.#call(`${operation} dead letters of`, async (action) => {
+      refuseSurplusOptions(action, `${operation}DeadLetters(ids)`, surplus)
       if (ids !== undefined && !(Array.isArray(ids) && ids.every((id) => typeof id === 'string'))) {
         throw invalidArgumentError(
           `Cannot ${action}: ids must be an array of strings, or omitted for all`,
@@ -548,15 +568,4 @@ function closedError(action: string): QueueError {
 /** Uses a process warning, because an application may treat a call of `onError` as a failure. */
 function warn(code: string, message: string): void {
   process.emitWarning(message, { type: 'QueueWarning', code })
-}
-
-function warnOfGeneratedId(id: string, name: string): void {
-  const message = `get('${id}') of queue '${name}' resolves with null, because the queue keeps no state for an id that add has generated. Give the job an id of your own: add(value, { id })`
-  warn('GENERATED_ID', message)
-}
-
-function warnOfJsonConversion(type: string, name: string): void {
-  const codec = isKeptByRichJson(type) ? 'the codec richJson' : 'a codec of your own'
-  const message = `A job of queue '${name}' holds ${/^[EI]/.test(type) ? 'an' : 'a'} ${type}, which its handler receives converted by JSON.stringify. To keep the type, open the queue with ${codec}`
-  warn('VALUE_CHANGED', message)
 }

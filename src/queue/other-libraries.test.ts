@@ -1,5 +1,7 @@
-import { expect, it, onTestFinished, vi } from 'vitest'
-import { failureOf, inWorld } from './queue-world.fixture.ts'
+import { inspect } from 'node:util'
+import { expect, it } from 'vitest'
+import { RetryError } from './errors.ts'
+import { failureOf, inWorld, lettersOf } from './queue-world.fixture.ts'
 
 it(
   "calls in BullMQ's form are refused with ours, and a callback's extra arguments are not",
@@ -23,30 +25,55 @@ it(
     }
     expect([(await queue.counts()).waiting, await queue.schedules()]).toEqual([0, []])
 
-    const extras = [0, null, ['a'], new Map(), () => {}, {}, { id: 1 }, { delay: undefined }]
+    const extras = [0, null, ['a'], new Map(), () => {}, {}, { listen() {} }, { delay: undefined }]
     await Promise.all(extras.map((extra) => queue.add('value', {}, extra)))
-    await queue.add({ isNoName: true }, {}, { attempts: 1 })
-    expect((await queue.counts()).waiting).toBe(extras.length + 1)
+    expect((await queue.counts()).waiting).toBe(extras.length)
   }),
 )
 
 it(
-  'a handler that reads job.data is warned once, and one that tests or sets it is not',
+  'each call refuses options that it does not have',
   inWorld(async (world) => {
-    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    onTestFinished(() => warnings.mockRestore())
     const queue = await world.open('q')
-    const jobs: object[] = []
-    queue.work((job) => jobs.push(job))
-    await Promise.all([queue.add(1), queue.add(2)])
+    const force = { forse: true } as never
+    const calls = [
+      queue.add({}, {}, force),
+      ...(['get', 'history', 'cancel', 'removeSchedule', 'runSchedule'] as const).map((it) =>
+        queue[it]('a', force),
+      ),
+      ...(['counts', 'schedules', 'pause', 'resume', 'isPaused'] as const).map((it) =>
+        queue[it](force),
+      ),
+      ...(['idle', 'erase', 'close'] as const).map((it) => queue[it](force)),
+      queue.result('a', force),
+      queue.jobs('waiting', force).next(),
+      queue.deadLetters(force).next(),
+      queue.retryDeadLetters([], force),
+      queue.deleteDeadLetters([], force),
+    ]
+    const refusal = { code: 'INVALID_ARGUMENT', message: expect.stringContaining("'forse'") }
+    expect(await Promise.all(calls.map(failureOf))).toMatchObject(calls.map(() => refusal))
+    expect(() => new RetryError('busy', { delay: 5_000 } as never)).toThrow("'delayMs'")
+  }),
+)
+
+it(
+  'a handler that reads job.data fails, and its job stays. One that logs, copies, tests or sets it does not',
+  inWorld(async (world) => {
+    const queue = await world.open('q')
+    const seen: unknown[] = []
+    const handler = (job: { value: unknown; data?: unknown }): void => {
+      if (job.value === 'reads') return void seen.push(job.data)
+      seen.push('data' in job, job instanceof Object, { ...job }.value)
+      seen.push([inspect(job), JSON.stringify(job)].every((it) => it.includes('adapts')))
+      seen.push(Object.assign(job, { data: 1 }).data)
+    }
+    queue.work(handler, { attempts: 1 })
+    await Promise.all([queue.add('reads'), queue.add('adapts')])
     await queue.idle()
-    const [adapted = {}, job = {}] = jobs as Array<{ data?: number }>
-    expect(['data' in adapted, adapted instanceof Object]).toEqual([false, true])
-    expect(Object.assign(adapted, { data: 1 }).data).toBe(1)
-    expect(warnings).not.toHaveBeenCalled()
-    expect([job.data, job.data]).toEqual([undefined, undefined])
-    expect(warnings.mock.calls).toMatchObject([
-      [expect.stringContaining('job.value'), { code: 'UNKNOWN_FIELD' }],
+    expect(seen).toEqual([false, true, 'adapts', true, 1])
+    expect(await lettersOf(queue)).toMatchObject([
+      { value: 'reads', error: expect.stringContaining('Read job.value') },
     ])
   }),
 )

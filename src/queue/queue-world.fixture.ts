@@ -1,9 +1,11 @@
 /** Queues on one simulated node. Its users have the password `secret`, and no rights at first. */
+import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { SecuredWorld } from '../../test/harness/rights/secured-world.ts'
 import { ClusterClient } from '../client/index.ts'
 import type { ClientIo } from '../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../client/offsets/index.ts'
 import { Producer } from '../client/producer/index.ts'
+import { patternTypes } from '../metadata/index.ts'
 import { readClientSecurity } from '../security/index.ts'
 import type { DeadLetter, Queue } from './api.ts'
 import type { QueueError } from './errors.ts'
@@ -87,6 +89,23 @@ export function inWorld(test: (world: QueueWorld) => Promise<void>, users: strin
   }
 }
 
+/** Opens 'q' for a user who may not delete the records of the jobs, and lacks CLUSTER_ACTION. */
+export async function openAsManager(world: QueueWorld): Promise<Queue<string>> {
+  const prefixed = (resourceName: string) => ({
+    resourceName,
+    resourcePatternType: patternTypes.PREFIXED,
+  })
+  const creations = [
+    ...['READ TOPIC', 'DESCRIBE_CONFIGS TOPIC', 'DESCRIBE GROUP', 'DESCRIBE_CONFIGS GROUP'].flatMap(
+      (it) => ['q', 'dlq.q'].map((name) => grant('alice', it, prefixed(name))),
+    ),
+    grant('alice', 'ALL TOPIC', prefixed('q.queue-state')),
+  ]
+  await ask(await world.admin(), 'CreateAcls', { creations })
+  await world.sleep(1_000)
+  return world.open('q', {}, world.client('alice'))
+}
+
 /** The error with which a call fails, or null. */
 export function failureOf(call: Promise<unknown>): Promise<QueueError | null> {
   return call.then(
@@ -95,8 +114,12 @@ export function failureOf(call: Promise<unknown>): Promise<QueueError | null> {
   )
 }
 
-export async function lettersOf<T>(queue: Queue<T>): Promise<Array<DeadLetter<T>>> {
-  const letters: Array<DeadLetter<T>> = []
-  for await (const letter of queue.deadLetters()) letters.push(letter)
-  return letters
+export async function listOf<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = []
+  for await (const item of items) list.push(item)
+  return list
+}
+
+export function lettersOf<T>(queue: Queue<T>): Promise<Array<DeadLetter<T>>> {
+  return listOf(queue.deadLetters())
 }

@@ -1,15 +1,15 @@
 import { expect, it, vi } from 'vitest'
-import { ask, grant } from '../../test/harness/rights/requests.ts'
-import { alterConfigs, deleteTopics } from '../client/admin/index.ts'
-import { FetchLoop, Membership } from '../client/consumer/index.ts'
-import { patternTypes } from '../metadata/index.ts'
+import { deleteTopics } from '../client/admin/index.ts'
+import { FetchLoop } from '../client/consumer/index.ts'
 import { failureOf, inWorld } from './queue-world.fixture.ts'
 import { ROW_TESTS } from './rows-suite.fixture.ts'
 import { SharedState } from './state/shared-state.ts'
+import { SUMMARY_OFFSET_MIN } from './state/summary.ts'
+import { version1Of } from './state/version-1.fixture.ts'
 import { newIdClaim, newJob } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf, topicsOf } from './storage/layout.ts'
-import { NEW_QUEUE_MARK, readSizeLimits } from './storage/setup.ts'
+import { readSizeLimits } from './storage/setup.ts'
 
 for (const [title, run] of Object.entries(ROW_TESTS)) {
   it(
@@ -26,28 +26,18 @@ for (const [title, run] of Object.entries(ROW_TESTS)) {
 }
 
 it(
-  'an old queue upgrades on request and without old workers, and then cancels without a scan',
+  'a migrated queue cancels without a scan',
   inWorld(async (world) => {
-    const [queue, client] = [await world.open('q'), world.client()]
-    await alterConfigs(
-      client,
-      { kind: 'topic', name: 'q.delayed' },
-      [{ ...NEW_QUEUE_MARK, value: null }],
-      false,
-    )
-    await world.sleep(500)
+    const queue = await world.open('q')
+    await version1Of(world.client(), 'q')
     await Promise.all(
       Array.from({ length: 1_100 }, (_, at) => queue.add('', { id: `r${at}`, delayMs: 1e8 })),
     )
     expect(await queue.cancel('r0')).toBe(true)
-    const calls = [queue.get('r1'), queue.schedule('s', { everyMs: 1_000, overlap: false }, '')]
-    for (const failure of calls.map(failureOf))
-      expect((await failure)?.message).toContain('queue upgrade q')
-    const member = new Membership(client, 'share', { groupId: 'q', topics: ['q'], warn: () => {} })
-    await world.until(() => member.epoch > 0)
-    expect(await failureOf(queue.upgrade())).toMatchObject({ code: 'REFUSED' })
-    await member.leave()
-    await Promise.all([(await world.open('q')).upgrade(), queue.upgrade()])
+    const worker = await world.open('q')
+    worker.work(() => {})
+    await world.sleep(2_000)
+    await worker.close()
 
     const scans = vi.spyOn(FetchLoop.prototype, 'run')
     expect(await queue.get('r1')).toMatchObject({ state: 'delayed' })
@@ -60,6 +50,26 @@ it(
     scans.mockRestore()
     expect(await queue.addIfAbsent('', { id: 'r2' })).toBe(false)
     expect(await (await world.open('q')).counts()).toEqual({ waiting: 0, delayed: 1_098, dead: 0 })
+  }),
+)
+
+it(
+  'an add with an id is refused while the workers report five million ids, and one without is not',
+  inWorld(async (world) => {
+    const queue = await world.open('q')
+    const worker = new SharedState(world.client(), layoutOf('q'))
+    const addsAt = async (entryCount: number, id: string) => {
+      const summary = { at: Number.MAX_SAFE_INTEGER, entryCount }
+      await worker.commit('publishSummary', { summary })
+      await world.sleep(30_000)
+      await failureOf(queue.add('', { id: `asks for ${id}` }))
+      await world.sleep(1_000)
+      return (await failureOf(queue.add('', { id })))?.code
+    }
+    for (let at = 0; at < SUMMARY_OFFSET_MIN; at++) await queue.add('', { id: `${at}` })
+    expect(await addsAt(5_000_000, 'a')).toBe('TOO_LARGE')
+    await queue.add('')
+    expect(await addsAt(4_999_999, 'a')).toBeUndefined()
   }),
 )
 
@@ -142,29 +152,6 @@ it(
 )
 
 it(
-  'a program that may not see the workers does not stop old ones',
-  { tags: 'ci' },
-  inWorld(async (world) => {
-    const queue = await world.open('q')
-    const creations = ['ALL TOPIC q', 'ALL TOPIC dlq.q', 'DESCRIBE_CONFIGS GROUP q'].map((right) =>
-      grant('alice', right, {
-        resourceName: right.split(' ')[2],
-        resourcePatternType: patternTypes.PREFIXED,
-      }),
-    )
-    await ask(await world.admin(), 'CreateAcls', { creations })
-    const member = new Membership(world.client(), 'share', {
-      groupId: 'q',
-      topics: ['q'],
-      warn: () => {},
-    })
-    await world.until(() => member.epoch > 0)
-    await (await world.open('q', {}, world.client('alice'))).add('', { id: 'a' })
-    expect(await failureOf(queue.get('a'))).toMatchObject({ code: 'UNSUITABLE' })
-  }),
-)
-
-it(
   'a program asks only once for an internal topic that it may not see',
   { tags: 'ci' },
   inWorld(async (world) => {
@@ -176,24 +163,19 @@ it(
   }),
 )
 
-for (const kind of ['old', 'upgraded', 'new']) {
-  it(
-    `a worker recreates a queue in the format that it had: ${kind}`,
-    { tags: 'ci' },
-    inWorld(async (world) => {
-      const queue = await world.open('q', { keepsOldFormat: kind !== 'new' })
-      ;(await world.open('q')).work(() => {})
-      if (kind === 'upgraded') await queue.upgrade()
-      await world.sleep(6_000)
-      await deleteTopics(
-        world.client(),
-        topicsOf(layoutOf('q')).map((name) => ({ name })),
-      )
-      await world.sleep(30_000)
-      await queue.add('', { id: 'a' })
-      expect((await failureOf(queue.get('a')))?.code).toBe(
-        kind === 'old' ? 'UNSUITABLE' : undefined,
-      )
-    }),
-  )
-}
+it(
+  'a queue that its worker has recreated has rows',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const queue = await world.open('q')
+    ;(await world.open('q')).work(() => {})
+    await world.sleep(6_000)
+    await deleteTopics(
+      world.client(),
+      topicsOf(layoutOf('q')).map((name) => ({ name })),
+    )
+    await world.sleep(30_000)
+    await queue.add('', { id: 'a', delayMs: 60_000 })
+    expect((await queue.get('a'))?.state).toBe('delayed')
+  }),
+)

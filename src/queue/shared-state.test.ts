@@ -226,7 +226,7 @@ describe('cancel', () => {
       const member = new Membership(world.client(), 'share', options)
       await world.until(() => member.epoch > 0)
       const failures = await Promise.all([queue.cancel(id), queue.pause()].map(failureOf))
-      for (const failure of failures) expect(failure?.message).toMatch(/may run an older version/)
+      for (const failure of failures) expect(failure?.message).toMatch(/may be another client/)
       expect(await idsOf(queue, 'waiting')).toEqual([id])
     }),
   )

@@ -79,7 +79,6 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'backup restore --from BACKUP --topic @': {},
   'log move FOLDER --from @': { on: allBut('shop'), refused: STATE },
   'queue create @': OF_QUEUE,
-  'queue upgrade @': OF_QUEUE,
   'queue pause @': OF_QUEUE,
   'queue resume @': OF_QUEUE,
   'queue schedule @ more --every 1d --value "extra"': OF_QUEUE,

@@ -51,28 +51,9 @@ test('dead letters are a warning of the doctor and a line of group describe, unt
   expect(await json('group describe mails')).toMatchObject({ groups: [{ deadLetters: 0 }] })
 })
 
-test('the doctor and queue create name a queue with the old format, until it is upgraded', async () => {
-  const named = async () => {
-    type Findings = { findings: Array<{ check: string; evidence: string[] }> }
-    const { findings } = await json<Findings>('doctor --commit-interval 50ms')
-    const { stderr } = await hw('queue create declared')
-    return [findings.find(({ check }) => check === 'old-queue-format')?.evidence, stderr]
-  }
-  const expectNamed = async (text: string) =>
-    expect(await named()).toEqual([
-      [expect.stringMatching(`^declared ${text}`)],
-      expect.stringMatching(`'declared' ${text}.*'highwater queue upgrade declared'`),
-    ])
-  await (await open('fresh')).add(1, { id: 'a' })
+test('a dry run of queue create lists the settings, and creates nothing', async () => {
   expect((await hw('queue create declared --dry-run')).stdout).toContain('  segment.ms=604800002\n')
   expect((await hw('queue list')).stdout).not.toContain('declared')
-  const queue = await open('declared')
-  await hw('config set topic declared.delayed segment.ms=604800000')
-  await expectNamed('will get the format of Highwater 0.3, because .* lacks segment.ms')
-  expect((await hw('queue pause declared')).stderr).toContain('gets the format of Highwater 0.3')
-  await expectNamed('has the format of Highwater 0.3')
-  await queue.upgrade()
-  expect(await named()).toEqual([undefined, ''])
 })
 
 test('the lag of the group NAME.delayed counts the delayed jobs before it has committed', async () => {

@@ -155,7 +155,6 @@ test('cancels all jobs only with --all, and not in a dry run', async () => {
 test('runs a schedule now, and shows its job by the id', { tags: 'ci' }, async () => {
   const queue = await openQueue('asked', { brokers: kafka.bootstrap, keepHistoryMs: 3_600_000 })
   onTestFinished(() => queue.close())
-  await ok('queue upgrade asked')
   await ok('queue schedule asked report --cron @yearly --no-overlap')
   const { id } = JSON.parse(await ok('queue run-schedule asked report --format json')) as {
     id: string

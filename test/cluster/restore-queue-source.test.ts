@@ -135,6 +135,38 @@ test.for([
   }),
 )
 
+test('cancelled jobs with generated ids stay cancelled when their queue is restored', () =>
+  Scene.with(async (scene) => {
+    const queue = await scene.open<string>('q')
+    // The record of a running job keeps those after it from being deleted.
+    const { client, kill } = scene.program()
+    let hasStarted = false
+    await queue.add('running')
+    ;(await scene.open('q', {}, client)).work(() => new Promise(() => (hasStarted = true)))
+    await scene.until(() => hasStarted)
+    for (const delayMs of [0, 1_000]) await queue.add('emptied', { delayMs })
+    expect(await queue.cancelAll()).toBe(2)
+    await scene.produce('q', '"of another producer"')
+    for await (const { id } of queue.jobs('waiting')) expect(await queue.cancel(id)).toBe(true)
+    await queue.add('kept')
+    const { reader, pointId } = await scene.point()
+    kill()
+    await queue.close()
+    await scene.sleep(50_000)
+    await deleteQueue(scene.client(), layoutOf('q'))
+    await scene.sleep(1_000)
+
+    await restoreTopics(scene.client(), reader, [], {
+      pointId,
+      owners: [{ kind: 'queue', name: 'q' }],
+    })
+    const [restored, ran] = [await scene.open<string>('q'), [] as string[]]
+    expect(await restored.counts()).toEqual({ waiting: 2, delayed: 0, dead: 0 })
+    restored.work(({ value }) => void ran.push(value))
+    await scene.sleep(7_000)
+    expect(ran.sort()).toEqual(['kept', 'running'])
+  }))
+
 test('a log is not restored while its queue has workers, and then the plan names each place', () =>
   Scene.with(async (scene) => {
     const { restore, queue } = await scene.loseLog({ keepsWorker: true })

@@ -1,12 +1,10 @@
 /** The console's routes for job queues, on a simulated node and with the rights of its users. */
 import { expect, test } from 'vitest'
+import type { Queue } from '../../src/queue/api.ts'
 import { FinalError } from '../../src/queue/index.ts'
 import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
 import { backEndOf } from './back-end.fixture.ts'
-
-// Simulated time does not wait for the import that telling a queue's format needs.
-await import('../../src/replicated/inspect/index.ts')
 
 const HOUR_MS = 3_600_000
 const DEFAULTS = { queue: 'mails', search: '', limit: 50 }
@@ -229,13 +227,32 @@ test(
 )
 
 test(
-  'a pause that leaves a queue with the old format says so',
+  'an action on a row takes only that row, although another job has its id',
   inWorld(async (world) => {
-    const worker = await world.open('mails')
-    worker.work(() => {})
-    await world.sleep(1_000)
-    await worker.close()
-    const { done } = await consoleOf(world).change('pauseQueue')
-    expect(done).toMatch(/^Paused queue mails. .* format of Highwater 0.3.*queue upgrade mails/)
+    const { read, change } = consoleOf(world)
+    const addAll = async (queue: Queue<string>) => {
+      for (const value of ['a', 'b', 'c']) {
+        await queue.add(value, { id: 'same', uniqueForMs: 1 })
+        await world.sleep(10)
+      }
+    }
+    const valuesIn = async (state: string) =>
+      (await read('jobs', { state })).rows.map(({ value }) => JSON.parse(String(value?.text)))
+    const failing = await world.open<string>('mails')
+    await addAll(failing)
+    failing.work(() => Promise.reject(new FinalError('no')))
+    await failing.idle()
+    await failing.close()
+
+    const [a, b] = (await read('jobs', { state: 'dead' })).rows
+    await change('deleteLetters', { id: 'same', origin: b?.origin, ends: [] })
+    expect(await valuesIn('dead')).toEqual(['c', 'a'])
+    await change('retryLetters', { id: 'same', origin: a?.origin, ends: [] })
+    expect([await valuesIn('dead'), await valuesIn('waiting')]).toEqual([['c'], ['a']])
+
+    await addAll(await world.open('mails'))
+    const [, , second] = (await read('jobs', { state: 'waiting' })).rows
+    await change('cancelJob', { id: 'same', token: second?.token })
+    expect(await valuesIn('waiting')).toEqual(['a', 'a', 'c'])
   }),
 )

@@ -4,8 +4,6 @@
  *
  * @module-tag long
  */
-import { createRequire } from 'node:module'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 
@@ -14,11 +12,9 @@ import { commitOffsets, outsider } from '../../src/client/offsets/commit.ts'
 import { TEST_CLOCK } from '../../src/client/options/index.ts'
 import { nodeClientIo } from '../../src/io/index.ts'
 import { deleteQueue, FinalError, RetryError } from '../../src/queue/package/index.ts'
-import type { Job, openQueue, Queue, QueueOptions } from '../../src/queue/package/index.ts'
-import { installCommit } from '../deploy/earlier-version.ts'
+import type { Job, Queue, QueueOptions } from '../../src/queue/package/index.ts'
 import { testsApache } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
-import { required } from '../harness/install.ts'
 import {
   addAll,
   HOUR_MS,
@@ -343,61 +339,5 @@ describe('in an outage', () => {
     await scene.broker.start()
     await kept
     expect(await listed(queue, 'waiting')).toEqual(['kept'])
-  })
-})
-
-describe.concurrent('beside programs of commit c93a9008', () => {
-  async function openEarlier(scene: Scene): Promise<Queue<string>> {
-    const [main = ''] = await required(installCommit('c93a9008'))
-    const earlier: unknown = createRequire(main)(join(main, '../../queue/package/index.ts'))
-    return scene.open({}, (earlier as { openQueue: typeof openQueue }).openQueue)
-  }
-
-  test('a new program runs the jobs, the delayed jobs and the dead letters that an old one has left', async (context) => {
-    const scene = sceneOf(context)
-    const old = await openEarlier(scene)
-    await old.add('dead')
-    old.work(() => Promise.reject(new Error('as ordered')), { attempts: 1 })
-    await whenLetters(old, 1)
-    await old.close()
-    const adder = await openEarlier(scene)
-    const addedMs = performance.now()
-    await Promise.all([adder.add('waiting'), adder.add('delayed', { delayMs: 8_000 })])
-
-    const queue = await scene.open()
-    const ran = collect(queue)
-    expect(await queue.retryDeadLetters()).toBe(1)
-    await whenCount(ran, 3)
-    expect(performance.now() - addedMs).toBeGreaterThanOrEqual(8_000)
-    expect(ran.toSorted()).toEqual(['dead', 'delayed', 'waiting'])
-  })
-
-  test("old and new workers share each other's jobs, delays and retries, and run each once", async (context) => {
-    const scene = sceneOf(context)
-    const [queue, old] = [await scene.open(), await openEarlier(scene)]
-    const [added, byNew, byOld]: [string[], string[], string[]] = [[], [], []]
-    const handlerFor = (ran: string[]) => (job: Job<string>) => {
-      if (job.value.endsWith('7') && job.attempt === 1) throw new Error('either may get the retry')
-      ran.push(job.value)
-    }
-    queue.work(handlerFor(byNew), { concurrency: 5 })
-    old.work(handlerFor(byOld), { concurrency: 5 })
-    await until('a share for both', async () => {
-      const values = numbered(9, `after ${added.length}`)
-      added.push(...values)
-      const adds = values.map((value, index) => {
-        const delayMs = 300 * (index % 3)
-        return index % 2 === 0
-          ? old.add(value, { delayMs })
-          : queue.add(value, { delayMs, id: value })
-      })
-      await Promise.all(adds)
-      expect(Math.min(byNew.length, byOld.length)).toBeGreaterThan(100)
-    })
-    // The old worker cannot promise to obey.
-    await expect(queue.pause()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
-    await queue.resume()
-    await until('an empty queue', async () => expect(await queue.counts()).toEqual(EMPTY))
-    expect([...byNew, ...byOld].toSorted()).toEqual(added.toSorted())
   })
 })

@@ -74,8 +74,6 @@ test('they name what a stricter policy takes away', { tags: 'long' }, async () =
   const created = await command('queue create mails')
   expect(created.code).toBe(0)
   expect(created.stderr).toContain('flush.messages=1')
-  expect(created.stderr).toMatch(/lacks segment.ms=604800002.*queue upgrade mails/)
-  expect(await command('queue upgrade mails')).toMatchObject({ code: 0 })
   await useQueue(brokers, 'mails')
   await useMachine(brokers)
   expect(warnings).toContainEqual(expect.stringMatching(/^The log 'sums' .* flush.messages=1/))

@@ -1,5 +1,5 @@
 /**
- * The rows of jobs on a real broker, and the way there from Highwater 0.3.
+ * The rows of jobs on a real broker, and the migration of a queue that has none.
  *
  * @module-tag long
  */
@@ -8,10 +8,11 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 
+import { alterConfigs, QUEUE_MARK } from '../../src/client/admin/index.ts'
 import { CANCEL_ALL_TESTS } from '../../src/queue/cancel-all-suite.fixture.ts'
 import type { openQueue, Queue } from '../../src/queue/package/index.ts'
 import { ROW_TESTS } from '../../src/queue/rows-suite.fixture.ts'
-import { installCommit } from '../deploy/earlier-version.ts'
+import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
 import { required } from '../harness/install.ts'
 import { HOUR_MS, sharedBroker, until, whenCount } from './scene.fixture.ts'
 
@@ -24,9 +25,9 @@ for (const [title, run] of Object.entries({ ...ROW_TESTS, ...CANCEL_ALL_TESTS })
   })
 }
 
-test('a rolling deploy from b0ed1216 under load runs each job once, and stops no worker', async (context) => {
+test('a rolling deploy from the last release migrates a queue under load, runs each job once, and stops no worker', async (context) => {
   const scene = sceneOf(context)
-  const [main = ''] = await required(installCommit('b0ed1216'))
+  const [main = ''] = await required(installCommit(LAST_RELEASE))
   const earlier: unknown = createRequire(main)(join(main, '../../queue/package/index.ts'))
   const openOld = () => scene.open({}, (earlier as { openQueue: typeof openQueue }).openQueue)
   const [added, ran] = [[] as string[], [] as string[]]
@@ -36,7 +37,13 @@ test('a rolling deploy from b0ed1216 under load runs each job once, and stops no
     return { queue, goesOn: () => whenCount(own, own.length + 10) }
   }
   const adder = await openOld()
+  // Without the mark, that release gives the shared state version 1.
+  const delayed = { kind: 'topic', name: `${scene.name}.delayed` } as const
+  await alterConfigs(scene.client, delayed, [{ ...QUEUE_MARK, value: null }], false)
+  await sleep(500)
   await adder.add('', { id: 'before', delayMs: HOUR_MS })
+  const reader = await openOld()
+  await expect(reader.get('before')).rejects.toMatchObject({ code: 'UNSUITABLE' })
   const load = new AbortController()
   const adding = (async () => {
     for (let index = 0; index < 20_000 && !load.signal.aborted; index++) {
@@ -53,13 +60,17 @@ test('a rolling deploy from b0ed1216 under load runs each job once, and stops no
   const queue = await scene.open()
   try {
     const workers = [start(await openOld()), start(await openOld())]
+    for (const { goesOn } of workers) await goesOn()
+    expect((await queue.get('before'))?.state).toBe('delayed')
     for (let count = 0; count < 2; count++) {
       workers.push(start(await scene.open()))
       for (const { goesOn } of workers) await goesOn()
-      await expect(queue.upgrade()).rejects.toMatchObject({ code: 'REFUSED' })
+      await until('the backfill', async () =>
+        expect((await reader.get('before'))?.state).toBe('delayed'),
+      )
       await workers.shift()?.queue.close()
     }
-    await queue.upgrade()
+    workers.push(start(await openOld()))
     for (const { goesOn } of workers) await goesOn()
   } finally {
     load.abort()
@@ -74,6 +85,20 @@ test('a rolling deploy from b0ed1216 under load runs each job once, and stops no
     ]).toEqual(['delayed', false, true])
   }
   await queue.idle({ delayed: true })
+  // Each release obeys what the other has cancelled, and loads its snapshot.
+  for (const [one, other] of [
+    [queue, reader],
+    [reader, queue],
+  ] as const) {
+    await one.pause()
+    await sleep(1_000)
+    const [plain] = await Promise.all(['a', 'b', 'c'].map((value) => other.add(value)))
+    expect([await one.cancel(String(plain)), await one.cancelAll()]).toEqual([true, 2])
+    await one.resume()
+    await one.erase()
+    for (const it of [await scene.open(), await openOld()])
+      expect((await it.get('after'))?.state).toBe('cancelled')
+  }
   expect([ran.toSorted(), scene.errors]).toEqual([added.toSorted(), []])
   await until('no job', async () =>
     expect(await queue.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 }),

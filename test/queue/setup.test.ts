@@ -33,8 +33,8 @@ it.each([0, 1, 2, 4, 8, 30])('opens a queue whose node is killed %i ms later and
   })(),
 )
 
-// Clusters have ACLs by that table, which must keep working. test/security/roles.test.ts has today's roles.
-describe('the table of rights in the manual of 0.4', () => {
+// Clusters have stored such ACLs, which must keep working. test/security/roles.test.ts has today's roles.
+describe('the fewest rights for each use', () => {
   /** `OPERATION TYPE name`, where Q stands for the queue's name. */
   const on = (operations: string, type: string, names: string): string[] =>
     operations.split(' ').flatMap((one) => names.split(' ').map((it) => `${one} ${type} ${it}`))
@@ -396,7 +396,7 @@ describe('openQueue on a real node', () => {
   })
 
   it.each<[object, RegExp]>([
-    [{ broker: 'x' }, /the option 'broker': allowed are brokers, /],
+    [{ broker: 'x' }, /no option 'broker'. Did you mean 'brokers'/],
     [{ brokers: undefined }, /without brokers/],
     [{ tls: { rejectUnauthorized: false } }, /wanted true, or an object with ca/],
     [{ tls: { key: alice.password } }, /ssl\.key\.pem/],
@@ -417,7 +417,7 @@ describe('openQueue on a real node', () => {
   it('refuses bad arguments of its calls', async () => {
     const queue = await open('PLAINTEXT', {})
     const loose = (value: unknown) => value as never
-    expect(() => queue.work(() => {}, loose({ concurency: 2 }))).toThrow(/allowed are concurrency/)
+    expect(() => queue.work(() => {}, loose({ concurency: 2 }))).toThrow(/Did you mean 'concurrency'/)
     expect(() => queue.work(loose({ concurrency: 2 }))).toThrow(/the handler must be a function/)
     const failures = [
       open('PLAINTEXT', {}, 'no spaces'),

@@ -78,7 +78,7 @@ it.each([
 )
 
 it(
-  'close works as a listener, and warns only of what looks like a misspelt option',
+  'close works as a listener, and refuses only what looks like a misspelt option',
   inWorld(async (world) => {
     const warnings = processWarnings()
     const error = Object.assign(new Error('late'), { code: 'E', timeoutMs: -1 })
@@ -89,7 +89,7 @@ it(
       new Event('abort'),
       process,
       [1],
-      { timeout: 5 },
+      { listen() {} },
     ]) {
       const queue = await world.open('q')
       await queue.close(argument as never)
@@ -98,7 +98,11 @@ it(
         code: 'INVALID_ARGUMENT',
       })
     }
-    expect(warnings).toEqual([expect.stringContaining("'timeout'")])
+    const misspelt = (await world.open('q')).close({ timeout: 5 } as never)
+    expect([(await failureOf(misspelt))?.message, warnings]).toEqual([
+      expect.stringContaining("'timeoutMs'"),
+      [],
+    ])
   }),
 )
 

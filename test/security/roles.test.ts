@@ -140,7 +140,6 @@ const QUEUE_SCENES: Record<string, Scene> = {
     await queue.add('now')
     await queue.add('later', { id: 'later', ...HOUR })
     expect(await queue.addIfAbsent('again', { id: 'later' })).toBe(false)
-    // A queue in the old format would refuse this.
     expect(await queue.get('later')).toMatchObject({ state: 'delayed' })
     await queue.schedule('hourly', { everyMs: 3_600_000, overlap: false }, 'hourly')
     expect(await queue.runSchedule('hourly')).not.toBeNull()
@@ -195,7 +194,6 @@ const QUEUE_SCENES: Record<string, Scene> = {
     expect(await queue.cancel(await used.add('now'))).toBe(true)
     expect(await queue.retryDeadLetters(['dead-2'])).toBe(1)
     expect(await queue.deleteDeadLetters()).toBe(2)
-    await queue.upgrade()
     await used.add('emptied', { delayMs: 60_000 })
     expect(await queue.cancelAll()).toBeGreaterThan(0)
     expect(await used.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 })

@@ -4,7 +4,8 @@
  * 1. Create it with a mark that names the point (`metadata/restore-mark.ts`). Clients do not see it.
  * 2. Append the archived batches, end the open transactions, and set the log starts.
  * 3. Give the groups their offsets back. A queue that is restored whole also gets its group's settings.
- * 4. Remove the mark, when all topics have come so far.
+ * 4. Remove the mark, when all topics have come so far. A queue's shared state comes first, and is told
+ *    the new ids of the queue's topics.
  *
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
  * restore goes on when it is run again, and two of the same point do no harm to each other.
@@ -33,6 +34,7 @@ import { readCommitting, readOffsets, readShares } from './coordinator-state.ts'
 import { copyTopic } from './copy.ts'
 import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
+import { stateTopicsOf, tellNewIds } from './hand-over-queue.ts'
 import { checkNoPartOfQueue, checkOwnerIsGone, topicsOfOwner } from './owners.ts'
 import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
@@ -146,7 +148,17 @@ export async function restoreTopics(
     const names = restored.map(({ name }) => name)
     for (const [queue, archived] of ofQueues)
       await restoreShareGroup(client, queue, archived, { restored: names, dryRun, onWarning })
-    if (!dryRun) await handOver(client, names, suspendRetention ? NO_RETENTION : [])
+    if (dryRun) return restored
+    const changes = suspendRetention ? NO_RETENTION : []
+    const marked = new Set(names)
+    for (const [queue, { point }] of ofQueues) {
+      const states = stateTopicsOf(queue, point)
+      if (states.length === 0) continue
+      await handOver(client, states, changes)
+      await tellNewIds(client, queue, point)
+      for (const topic of states) marked.delete(topic)
+    }
+    await handOver(client, [...marked], changes)
     return restored
   } finally {
     await hold.release()
@@ -178,7 +190,10 @@ function checkRightsOnGroups(
   return withRestoreRetries(client, async () => {
     if (offsets.size > 0) await checkTopicRights(client, 'restore', [name], ['READ'])
     for (const group of offsets.keys()) await checkGroupRight(client, 'restore', group, 'READ')
-    if (queues.includes(topic)) await checkShareGroupRights(client, topic, archived)
+    if (!queues.includes(topic)) return
+    await checkShareGroupRights(client, topic, archived)
+    const states = stateTopicsOf(topic, archived.point)
+    if (states.length > 0) await checkTopicRights(client, 'restore', states, ['READ'])
   })
 }
 

@@ -11,7 +11,6 @@ import * as list from './queue/list.ts'
 import * as pause from './queue/pause.ts'
 import * as retry from './queue/retry.ts'
 import * as schedules from './queue/schedules.ts'
-import * as upgrade from './queue/upgrade.ts'
 
 export function register(program: Command): void {
   const queue = program
@@ -29,7 +28,6 @@ export function register(program: Command): void {
     retry,
     deleteDead,
     erase,
-    upgrade,
     deleteQueue,
   ]
   for (const module of modules) module.register(queue)

@@ -68,7 +68,6 @@ export function queuePresets(queue: string): Presets {
   return {
     common: [
       onTopics(['DESCRIBE', 'DESCRIBE_CONFIGS'], ...topicsOf(layout)),
-      // Who cannot see the workers must expect old ones, and gives a new queue the old format.
       onGroups(['DESCRIBE'], name, delayed),
       onGroups(['DESCRIBE_CONFIGS'], name),
     ],
@@ -108,15 +107,7 @@ export function queuePresets(queue: string): Presets {
       },
       manage: {
         who: 'an operator, or a program that cancels jobs',
-        calls: [
-          'cancel',
-          'cancelAll',
-          'pause',
-          'resume',
-          'retryDeadLetters',
-          'deleteDeadLetters',
-          'upgrade',
-        ],
+        calls: ['cancel', 'cancelAll', 'pause', 'resume', 'retryDeadLetters', 'deleteDeadLetters'],
         alsoAllows: [
           'add',
           'addIfAbsent',

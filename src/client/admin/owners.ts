@@ -67,15 +67,12 @@ const EVIDENCE = {
   },
 } as const
 
-/**
- * Marks `NAME.delayed` of a queue whose shared state may begin at version 2. A topic has no labels,
- * so this is Kafka's default and 2 ms.
- */
-export const NEW_QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
+/** Marks `NAME.delayed` as a queue's. A topic has no labels, so this is Kafka's default and 2 ms. */
+export const QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
 
 const KEYS = [
   ...Object.keys({ ...EVIDENCE.queue.settings, ...EVIDENCE.log.settings }),
-  NEW_QUEUE_MARK.name,
+  QUEUE_MARK.name,
 ]
 /** A queue comes first, because it also owns the log of its shared state. */
 const KINDS = ['queue', 'log'] as const
@@ -196,7 +193,7 @@ function hasSettings(
   const has = (name: string, value: string): boolean =>
     configs.some((it) => it.name === name && it.value === value)
   // A cluster's policy may have refused the small segments.
-  if (kind === 'queue' && has(NEW_QUEUE_MARK.name, NEW_QUEUE_MARK.value)) return true
+  if (kind === 'queue' && has(QUEUE_MARK.name, QUEUE_MARK.value)) return true
   const matches = Object.entries(EVIDENCE[kind].settings).map(([name, value]) => has(name, value))
   // Three of a queue's names prove much already, so an operator may have changed one setting.
   return topicCount >= 3 ? matches.some(Boolean) : matches.every(Boolean)

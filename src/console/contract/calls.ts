@@ -61,7 +61,7 @@ export interface Changes extends AccessChanges {
   deleteGroup: { query: { group: string } & Force; value: Done }
   retryLetters: { query: LetterChoice; value: Done }
   deleteLetters: { query: LetterChoice; value: Done }
-  cancelJob: { query: { queue: string; id: string }; value: Done }
+  cancelJob: { query: { queue: string; id: string; token?: number | undefined }; value: Done }
   cancelAllJobs: { query: { queue: string }; value: Done }
   pauseQueue: { query: { queue: string }; value: Done }
   resumeQueue: { query: { queue: string }; value: Done }

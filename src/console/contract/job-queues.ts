@@ -43,6 +43,9 @@ export interface QueueWorker {
 
 export interface ListedJob {
   id: string
+  /** Several jobs can have one id. A dead letter's `origin` tells it apart, and another job's `token`. */
+  origin?: string | undefined
+  token?: number | undefined
   /** When it became due, or a dead letter. Of a delayed job, when it will be due. */
   timeMs: number
   /** How often its handler has failed. */
@@ -104,5 +107,7 @@ export interface LetterChoice {
   queue: string
   /** Null: all letters below `ends`, so that those stay which the user has not seen. */
   id: string | null
+  /** Without it, all letters with that id. */
+  origin?: string | undefined
   ends: number[]
 }

@@ -70,10 +70,11 @@ function isFound({ job, error, stack }: AnyJob, search: string): boolean {
 }
 
 function listed(stored: AnyJob, state: JobState): ListedJob {
-  const { job, timestampMs, error, stack, isForeign = false } = stored
-  const { id, attempts, interruptions, value, dueMs } = job
+  const { job, timestampMs, error, stack, origin, isForeign = false } = stored
+  const { id, attempts, interruptions, value, dueMs, claim } = job
   return {
     id,
+    ...(state === 'dead' ? { origin } : claim && { token: claim.token }),
     timeMs: state === 'delayed' ? dueMs : timestampMs,
     attempts,
     interruptions,

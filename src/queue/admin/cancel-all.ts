@@ -7,10 +7,11 @@ import { checkTopicRights } from '../../client/admin/index.ts'
 import { KafkaError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
-import { entryOf, lastMarksOf, lastTakenOf } from '../state/emptying.ts'
-import type { Mark } from '../state/emptying.ts'
-import { findWorkers, knowsMarks } from '../state/members.ts'
+import { lastMarksOf } from '../state/emptying.ts'
+import { findMembers } from '../state/members.ts'
 import type { SharedState } from '../state/shared-state.ts'
+import { positionOf } from '../state/stored.ts'
+import type { Mark } from '../state/stored.ts'
 import { findBacklogs } from '../storage/backlog.ts'
 import type { JobState, RecordCount } from '../storage/backlog.ts'
 import { readEnds } from '../storage/marked-ends.ts'
@@ -23,12 +24,13 @@ import { sizeOf } from './jobs-without-rows.ts'
 export async function cancelAll(client: ClusterClient, shared: SharedState): Promise<number> {
   const { name, delayed } = shared.layout
   await checkMayCancelAll(client, shared)
-  if (!shared.current?.asksForAll) await shared.commit('askForAll', undefined)
+  await shared.needRows(actionOn(name))
+  if (!shared.current?.checksAllJobs) await shared.commit('checkAllJobs', undefined)
   await awaitWorkerRegistration(client, shared, actionOn(name))
-  await refuseOldWorkers(client, shared)
+  await refuseOtherClients(client, shared)
   const count = await withRetries(client, () => countUnstarted(client, shared))
-  const ends = (await withRetries(client, () => planMarks(client, shared))).map(entryOf)
-  await shared.commit('enrol', { members: [], asksForAll: true, ends })
+  const marks = await withRetries(client, () => planMarks(client, shared))
+  await shared.commit('advance', { checksAllJobs: true, positions: marks.map(positionOf.mark) })
   await withRetries(client, () => settleMarkedJobs(client, shared))
   try {
     await checkTopicRights(client, 'delete its records', [name, delayed], ['DELETE'])
@@ -44,7 +46,7 @@ export async function cancelAll(client: ClusterClient, shared: SharedState): Pro
 export async function checkMayCancelAll(client: ClusterClient, shared: SharedState): Promise<void> {
   const { name, delayed } = shared.layout
   await checkTopicRights(client, actionOn(name), [name, delayed], ['READ'])
-  await refuseOldWorkers(client, shared)
+  await refuseOtherClients(client, shared)
 }
 
 /** Without the running jobs. Refresh the state first. Throws QueueError and the client's errors. */
@@ -58,11 +60,10 @@ export async function countUnstarted(client: ClusterClient, shared: SharedState)
   return (waiting ?? 0) + (delayed ?? 0)
 }
 
-async function refuseOldWorkers(client: ClusterClient, { layout }: SharedState): Promise<void> {
-  const { current, older } = await findWorkers(client, layout)
-  const hosts = new Set([...current, ...older].flatMap((it) => (knowsMarks(it) ? [] : it.host)))
+async function refuseOtherClients(client: ClusterClient, { layout }: SharedState): Promise<void> {
+  const hosts = new Set((await findMembers(client, layout)).others.map(({ host }) => host))
   if (hosts.size === 0) return
-  const message = `Cannot ${actionOn(layout.name)}: it has workers of Highwater 0.6 or earlier, or of another client, at ${[...hosts].join(', ')}. They would run the jobs, so replace or stop them first. A killed worker stays a group member for up to 45 s`
+  const message = `Cannot ${actionOn(layout.name)}: its group has members that are no workers of this release, at ${[...hosts].join(', ')}. They would run the jobs, so replace or stop them first. A killed worker stays a group member for up to 45 s`
   throw new QueueError('REFUSED', message)
 }
 
@@ -74,7 +75,7 @@ async function planMarks(client: ClusterClient, shared: SharedState): Promise<Ma
   const ends = await readEnds(client, backlogs)
   await shared.refresh()
   const state = shared.loaded
-  const [earlier, taken] = [lastMarksOf(state), lastTakenOf(state)]
+  const earlier = lastMarksOf(state)
   const number = Math.max(0, ...earlier.map((it) => it.number)) + 1
   return backlogs.flatMap((backlog) => {
     const partition = partitionName(backlog.topicUuid, backlog.partition)
@@ -84,7 +85,8 @@ async function planMarks(client: ClusterClient, shared: SharedState): Promise<Ma
     )
     const last = earlier.find((it) => it.partition === partition)
     if (end === 0 || (last?.leaderEpoch === leaderEpoch && last.end >= end)) return []
-    const { from = 0, fromEpoch = -1 } = taken.get(partition) ?? {}
+    const { end: from = 0, leaderEpoch: fromEpoch = -1 } =
+      state.positions.lastAcquired(partition) ?? {}
     return { number, partition, leaderEpoch, from, fromEpoch, end }
   })
 }

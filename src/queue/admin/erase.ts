@@ -65,6 +65,7 @@ class QueueErasure {
     const history = await withRetries(client, () => this.#planHistory())
     if (!(await withRetries(client, () => shared.refresh())))
       throw this.#error('NOT_ALLOWED', `that needs the rights on '${state}' and '${state}.meta'`)
+    await shared.needRows(`erase queue '${name}'`)
     const hasState = shared.current !== null
     const topics = [name, delayed, dead, ...history.map(({ topic }) => topic)]
     const stateTopics = hasState ? [state, `${state}.meta`] : []
@@ -127,7 +128,7 @@ class QueueErasure {
     }
     throw this.#error(
       'UNAVAILABLE',
-      'a worker keeps copying cancelled jobs. It may run an older version',
+      'a worker keeps copying cancelled jobs. It may lack the rights on the shared state',
     )
   }
 
@@ -176,7 +177,10 @@ class QueueErasure {
         const levels = left
           .filter(isDelayed)
           .map((it) => [partitionName(it.topicUuid, it.partition), it.to])
-        if (levels.length > 0) await shared.requestEarlyMoves(Object.fromEntries(levels))
+        if (levels.length > 0)
+          await shared.commitIfMachineOpen('requestEarlyMoves', {
+            earlyMoves: Object.fromEntries(levels),
+          })
         const now = await this.#poll(left)
         for (const it of now) if (!isDelayed(it)) ranges.reach(it.partition, it.from)
         left = now.filter((it) => it.unfinishedFrom < it.to)
@@ -190,7 +194,7 @@ class QueueErasure {
         if (client.nowMs() - progress.atMs <= waitMs) continue
         const job = `the job at offset ${first.unfinishedFrom} of ${partitionName(first)}`
         const cause = isDelayed(first)
-          ? 'A worker may run an older version'
+          ? 'A worker may lack the rights on the shared state'
           : 'It may still be running'
         throw this.#error('UNAVAILABLE', `${job} has not moved for ${waitMs} ms. ${cause}`)
       }

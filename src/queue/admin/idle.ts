@@ -4,7 +4,7 @@ import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index
 import { unreadRecords } from '../../client/admin/index.ts'
 import { isDue } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
-import { findWorkers } from '../state/members.ts'
+import { findMembers } from '../state/members.ts'
 import { backlogLag } from '../storage/backlog.ts'
 import type { QueueAdmin } from './queue-admin.ts'
 
@@ -41,7 +41,7 @@ export async function isIdle(
   const hasDueSchedule =
     state?.isPaused === false &&
     [...state.schedules.values()].some((it) => isDue(state, it, scheduledMs))
-  if (hasDueSchedule && (hasWorker || (await findWorkers(client, layout)).current.length > 0))
+  if (hasDueSchedule && (hasWorker || (await findMembers(client, layout)).workers.length > 0))
     return false
   // A job that has gone from one topic to the other meanwhile was seen in neither.
   return (await countWritten()) === writtenCount

@@ -7,11 +7,11 @@ import { partitionName } from '../../base/index.ts'
 import { withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
-import { UNCOUNTED } from '../state/emptying.ts'
 import type { RowTable } from '../state/row-table.ts'
 import { isOver, rowOfJob } from '../state/rows.ts'
 import type { RowState } from '../state/rows.ts'
 import type { SharedState } from '../state/shared-state.ts'
+import { countedIn, positionOf } from '../state/stored.ts'
 import { readJobs } from '../storage/backlog.ts'
 import type { Backlog, StoredJob } from '../storage/backlog.ts'
 import { isGeneratedId } from '../storage/job-record.ts'
@@ -44,8 +44,7 @@ export async function hasRowForEachRecord(
   await withRetries(client, () => shared.refresh())
   const { rows, discards } = shared.loaded
   let knownCount = rows.count((it) => !isOver(it))
-  for (const { status, dueMs } of discards.values())
-    if (status === 'waiting' && dueMs !== UNCOUNTED) knownCount += 1
+  for (const discard of discards.values()) if (countedIn(discard) !== null) knownCount += 1
   const offsets = await listStartAndEndOffsets(client, backlogs)
   const sizes = backlogs.map(
     (it) => (offsets.get(partitionName(it))?.end ?? Infinity) - it.unfinishedFrom,
@@ -64,13 +63,8 @@ export async function giveRowsToBacklog(
 ): Promise<void> {
   const { client } = shared
   const unchecked = (backlog: Backlog) => uncheckedPartOf(shared.loaded, backlog)
-  // Every worker of version 2 keeps the highest offset for any name in `ends`.
   const note = (checked: readonly Backlog[]) =>
-    shared.commitToRows('enrol', {
-      members: [],
-      asksForAll: shared.loaded.asksForAll,
-      ends: checked.map((it) => [checkedEndKey(it), it.to] as const),
-    })
+    shared.advance(checked.map((it) => positionOf.checked(partitionOf(it), it.to)))
   if (sizeOf(backlogs.map(unchecked)) <= SHORT_SCAN_RECORDS) return
   if (await hasRowForEachRecord(client, shared, backlogs)) return note(backlogs)
   for (const backlog of backlogs) {
@@ -90,13 +84,13 @@ export function sizeOf(ranges: readonly Backlog[]): number {
   return ranges.reduce((sum, { from, to }) => sum + Math.max(0, to - from), 0)
 }
 
-function uncheckedPartOf({ takenEnds }: RowState, backlog: Backlog): Backlog {
-  const checkedEnd = Math.min(takenEnds.get(checkedEndKey(backlog)) ?? 0, backlog.to)
+function uncheckedPartOf({ positions }: RowState, backlog: Backlog): Backlog {
+  const checkedEnd = Math.min(positions.checkedEnd(partitionOf(backlog)), backlog.to)
   return { ...backlog, from: Math.max(backlog.from, checkedEnd) }
 }
 
-function checkedEndKey({ topicUuid, partition }: Backlog): string {
-  return `checked ${partitionName(topicUuid, partition)}`
+function partitionOf({ topicUuid, partition }: Backlog): string {
+  return partitionName(topicUuid, partition)
 }
 
 /** May also return copies that have a row. Throws the client's errors. */

@@ -15,6 +15,8 @@ import { checkQueueExists } from './queues.ts'
 export interface DeadLetterSelection {
   /** The ids of the jobs to select; null selects all dead letters. */
   readonly ids: readonly string[] | null
+  /** With one id: the `origin` of the one dead letter that is meant. */
+  readonly origin?: string | undefined
   /** End offsets from `countDeadLetters`. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
 }
@@ -47,7 +49,7 @@ export async function removeUnderLock(
   store: JobStore,
   shared: SharedState,
   operation: 'retry' | 'delete',
-  { ids, ends }: DeadLetterSelection,
+  { ids, origin, ends }: DeadLetterSelection,
 ): Promise<DeadLetterRemovalResult> {
   const notFound = new Set(ids)
   // Return early if there is nothing to do, because taking the lock would create the shared state's
@@ -64,6 +66,7 @@ export async function removeUnderLock(
   try {
     const onRemoved = (id: string): void => void notFound.delete(id)
     const count = await removeDeadLetters(store, operation, ids, {
+      origin,
       ends,
       onRemoved,
       lock,

@@ -1,7 +1,7 @@
 /**
  * A distributed lock that lets only one caller at a time retry or delete dead letters. It is a
  * lease in the queue's "shared state", a replicated state machine on a topic (machine.ts). There it
- * is stored as `letterLock`, and the commands `lockLetters`, `renewLetterLock` and `unlockLetters`
+ * is stored as `deadLetterLock`, and the commands `lockDeadLetters`, `renewDeadLetterLock` and `unlockDeadLetters`
  * acquire, renew and release it. Its `version` changes with each renewal.
  */
 import { randomUuid } from '../../base/index.ts'
@@ -33,12 +33,12 @@ export class DeadLetterLock {
     const owner = randomUuid((size) => client.io.entropy.randomBytes(size))
     // The version of an expired lock to take over; null to acquire only a free lock.
     let version: number | null = null
-    while (!(await sharedState.commit('lockLetters', { owner, version }))) {
-      const observedVersion = sharedState.current?.letterLock?.version
+    while (!(await sharedState.commit('lockDeadLetters', { owner, version }))) {
+      const observedVersion = sharedState.current?.deadLetterLock?.version
       const takeoverAtMs = client.nowMs() + TAKEOVER_MS
       const isUnrenewed = () =>
         observedVersion !== undefined &&
-        sharedState.current?.letterLock?.version === observedVersion
+        sharedState.current?.deadLetterLock?.version === observedVersion
       while (isUnrenewed() && client.nowMs() < takeoverAtMs) await client.sleep(POLL_INTERVAL_MS)
       version = isUnrenewed() ? (observedVersion ?? null) : null
     }
@@ -50,7 +50,7 @@ export class DeadLetterLock {
    * is no longer open, for example because another client has deleted it.
    */
   async renewOrThrow(): Promise<void> {
-    if (await this.#sharedState.commitIfMachineOpen('renewLetterLock', { owner: this.#owner }))
+    if (await this.#sharedState.commitIfMachineOpen('renewDeadLetterLock', { owner: this.#owner }))
       return
     const message = `Cannot continue with the dead letters of queue '${this.#sharedState.layout.name}': this call has lost the dead-letter lock`
     throw new QueueError('UNAVAILABLE', message)
@@ -60,7 +60,7 @@ export class DeadLetterLock {
   async release(): Promise<void> {
     this.#renewal.cancel()
     await this.#sharedState
-      .commitIfMachineOpen('unlockLetters', { owner: this.#owner })
+      .commitIfMachineOpen('unlockDeadLetters', { owner: this.#owner })
       .catch(() => {})
   }
 }

@@ -1,27 +1,12 @@
 /**
  * Which jobs `cancelAll` has cancelled. It marks the end of each partition, and a job is cancelled if
  * its record, or the one from which that was copied, lies below a mark.
- *
- * The marks are entries of `takenEnds`, in which every version of the state keeps the highest offset
- * for any name. So programs of earlier releases still agree on the state.
  */
 import type { JobRecord, Place } from '../storage/job-record.ts'
-import type { AcquiredEndOffsets, QueueState } from './machine.ts'
+import type { QueueState } from './machine.ts'
 import { rowOfJob } from './rows.ts'
 import type { RowState } from './rows.ts'
-
-export interface Mark {
-  /** Counts the calls. Concurrent ones may share a number. */
-  readonly number: number
-  /** The topic's id and the index. */
-  readonly partition: string
-  /** A log that has lost its end uses those offsets again, but in a later epoch. */
-  readonly leaderEpoch: number
-  /** Workers had taken the jobs of epochs before `fromEpoch`, and in that those below this offset. */
-  readonly from: number
-  readonly fromEpoch: number
-  readonly end: number
-}
+import type { Mark } from './stored.ts'
 
 interface PartitionMarks {
   readonly all: readonly Mark[]
@@ -29,43 +14,10 @@ interface PartitionMarks {
   readonly endMax: number
 }
 
-type State = Readonly<Pick<QueueState, 'takenEnds'>>
+type State = Readonly<Pick<QueueState, 'positions'>>
 type PlacedJob = Pick<JobRecord, 'place' | 'firstPlace'>
 
-/** The `dueMs` of an entry in `discards` whose record lies below a mark, and so is not counted. */
-export const UNCOUNTED = -1
-
-/** Entries are never removed or changed, so their count tells whether there are new ones. */
-const caches = new WeakMap<object, { size: number; marks: Map<string, PartitionMarks> }>()
-
-export function entryOf(mark: Mark): AcquiredEndOffsets[number] {
-  const { number, partition, leaderEpoch, from, end, fromEpoch } = mark
-  return [`emptied ${number} ${partition} ${leaderEpoch} ${from} ${end} ${fromEpoch}`, end]
-}
-
-/** Workers have taken the records of this epoch below the offset of this entry. */
-export function takenKey(partition: string, leaderEpoch: number): string {
-  return `taken ${partition} ${leaderEpoch}`
-}
-
-/**
- * By partition: how far workers have come. The entry without an epoch cannot tell that, because it
- * stays where it was when the log loses its end.
- */
-export function lastTakenOf({ takenEnds }: State): Map<string, Pick<Mark, 'from' | 'fromEpoch'>> {
-  const last = new Map<string, Pick<Mark, 'from' | 'fromEpoch'>>()
-  for (const [key, from] of takenEnds) {
-    const [kind, partition = '', epoch] = key.split(' ')
-    if (kind === 'taken' && Number(epoch) > (last.get(partition)?.fromEpoch ?? -Infinity))
-      last.set(partition, { from, fromEpoch: Number(epoch) })
-  }
-  return last
-}
-
-/** Below the offset of this entry, the rows of the marked jobs say that they are cancelled. */
-export function settledKey({ partition, leaderEpoch }: Mark): string {
-  return `settled ${partition} ${leaderEpoch}`
-}
+const caches = new WeakMap<readonly Mark[], ReadonlyMap<string, PartitionMarks>>()
 
 /** For each partition the mark that covers the most, and so all that the others cover. */
 export function lastMarksOf(state: State | null): Mark[] {
@@ -87,17 +39,24 @@ export function wasRunning(state: Readonly<RowState> | null, job: JobRecord): bo
   const marks = marksOver(state, job.place)
   const first = Math.min(...[...marks, ...marksOver(state, job.firstPlace)].map((it) => it.number))
   const deciding = marks.filter(({ number }) => number === first)
-  return deciding.length > 0 && deciding.every((it) => wasTaken(it, job.place))
+  return deciding.length > 0 && deciding.every((it) => wasAcquired(it, job.place))
 }
 
-/** If a stored mark lacks `fromEpoch`, that is NaN, and the offset decides. */
-function wasTaken({ from, fromEpoch }: Mark, place: Place | undefined): boolean {
+/** If `fromEpoch` is NaN, the offset decides. */
+function wasAcquired({ from, fromEpoch }: Mark, place: Place | undefined): boolean {
   return place !== undefined && (place.leaderEpoch - fromEpoch || place.offset - from) < 0
 }
 
 /** For a delivered job. After a broker's crash, a running one can come again as a first delivery. */
 export function mustDrop(state: Readonly<RowState> | null, job: JobRecord): boolean {
   return isEmptied(state, job) && !wasRunning(state, job)
+}
+
+/** How many marked records follow that of a job which a worker must drop. */
+export function countMarkedAfter(state: Readonly<RowState> | null, job: JobRecord): number {
+  if (state === null || job.place === undefined || !mustDrop(state, job)) return 0
+  const { offset } = job.place
+  return Math.max(0, ...marksOver(state, job.place).map(({ end }) => end - offset - 1))
 }
 
 function marksOver(state: State, place: Place | undefined): Mark[] {
@@ -108,21 +67,9 @@ function marksOver(state: State, place: Place | undefined): Mark[] {
   return marks.all.filter((it) => place.offset < it.end && place.leaderEpoch <= it.leaderEpoch)
 }
 
-function marksOf({ takenEnds }: State): ReadonlyMap<string, PartitionMarks> {
-  const cache = caches.get(takenEnds)
-  if (cache?.size === takenEnds.size) return cache.marks
-  const all = [...takenEnds].flatMap(([key, end]) => {
-    const [kind, number, partition = '', leaderEpoch, from, , fromEpoch] = key.split(' ')
-    if (kind !== 'emptied') return []
-    return {
-      number: Number(number),
-      partition,
-      leaderEpoch: Number(leaderEpoch),
-      from: Number(from),
-      fromEpoch: Number(fromEpoch),
-      end,
-    }
-  })
+function marksOf({ positions: { marks: all } }: State): ReadonlyMap<string, PartitionMarks> {
+  const cached = caches.get(all)
+  if (cached !== undefined) return cached
   const marks = new Map<string, PartitionMarks>()
   for (const [partition, some] of Map.groupBy(all, (it) => it.partition)) {
     const last = some.reduce((best, it) =>
@@ -131,6 +78,6 @@ function marksOf({ takenEnds }: State): ReadonlyMap<string, PartitionMarks> {
     const endMax = some.reduce((end, it) => Math.max(end, it.end), 0)
     marks.set(partition, { all: some, last, endMax })
   }
-  caches.set(takenEnds, { size: takenEnds.size, marks })
+  caches.set(all, marks)
   return marks
 }

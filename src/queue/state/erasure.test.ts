@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
-import { OLD_RULES } from '../old-format/rules.ts'
 import { newJob } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { nextCopyOf } from './erasure.ts'
 import { claim, COMMANDS, decideVerdict } from './machine.ts'
 import type { QueueState } from './machine.ts'
 import { DAY_MS } from './rows.ts'
+import { VERSION_1 } from './version-1.ts'
 
-const initialState = OLD_RULES.initial
+const initialState = VERSION_1.initial
 
 function jobOf(token: number, fromMs: number): JobRecord {
   const job = newJob('a', Buffer.from(`value ${token}`))
@@ -27,7 +27,7 @@ it("a job keeps its value at a worker that has not yet seen its predecessor's ca
   expect([decideVerdict(state, copy, 3000), copy.value]).toEqual(['run', second.value])
 })
 
-it('in the old format, a duplicate loses its value only once its original has started', () => {
+it('a duplicate without a row loses its value only once its original has started', () => {
   const [state, first, second] = [initialState(), jobOf(1, 1000), jobOf(2, 2000)]
   for (const job of [first, second]) claim(state, job)
   expect(nextCopyOf(state, second)).toBe(second)
@@ -35,7 +35,7 @@ it('in the old format, a duplicate loses its value only once its original has st
   expect(nextCopyOf(state, second).value).toBeNull()
 })
 
-it('in the old format, a cancelled job is erased although a slower clock has used its id again', () => {
+it('a cancelled job without a row is erased although a slower clock has used its id again', () => {
   const [state, first] = [initialState(), jobOf(1, 2000)]
   claim(state, first)
   cancel(state, first)

@@ -10,11 +10,14 @@ import { JobStore } from '../storage/job-store.ts'
 import { layoutOf } from '../storage/layout.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { DAY_MS } from './rows.ts'
+import { version1Of } from './version-1.fixture.ts'
 
 it(
-  'a lost job of a queue in the old format runs once when it is added again',
-  inWorld((world) => {
-    const open = () => world.open<string>('q', { keepsOldFormat: true })
+  'a lost job of a migrated queue runs once when it is added again',
+  inWorld(async (world) => {
+    const open = () => world.open<string>('q')
+    await open()
+    await version1Of(world.client(), 'q')
     return expectLostJobsToReturn(
       { client: world.client(), open, sleep: (ms) => world.sleep(ms) },
       'records',
@@ -173,7 +176,7 @@ it(
     let isCancelled: boolean | undefined
     commits.mockImplementation(async function (this: unknown, change, options) {
       const result = await Reflect.apply(realCommit, this, [change, options])
-      if ((change as { type: string }).type === 'take') isCancelled ??= await queue.cancel(id)
+      if ((change as { type: string }).type === 'start') isCancelled ??= await queue.cancel(id)
       return result
     })
     queue.work(({ value }) => ran.push(value))

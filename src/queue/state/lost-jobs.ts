@@ -15,7 +15,7 @@ import { holderOf, isOpen, isRetriedLetter, rowOfJob } from './rows.ts'
 import type { RowState } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
-/** A job that the shared state takes for unfinished. One in `winners` has no row. */
+/** A job that the shared state takes for unfinished. One in `dedupEntries` has no row. */
 interface Holder {
   readonly claim: DedupClaim
   readonly row: Row | null
@@ -29,7 +29,7 @@ interface Candidate {
 
 export function unfinishedHolderOf(state: Readonly<RowState>, key: string): Holder | null {
   const row = holderOf(state, key)?.row
-  const entry = state.winners.get(key)
+  const entry = state.dedupEntries.get(key)
   const open = row && isOpen(row) ? row : null
   const window = open ?? (entry?.forgetMs === null ? entry : null)
   if (window === null) return null

@@ -2,24 +2,13 @@
  * The replicated state machine that all clients of a queue share, for deduplication, cancellation,
  * pausing, schedules and the dead-letter lock. It is deterministic: every client applies the same
  * commands in the same order. ../README.md says how the features use them.
- * This file has what needs no row, and is the same in both formats. row-machine.ts adds the rest.
- *
- * Commands and snapshots are persisted as JSON, so their types and fields must not be renamed or
- * change their meaning. Some of these stored names need explaining:
- *
- * - `claim`: a job's deduplication key, with a time window and a token that identifies the job. It
- *   is unrelated to the lock that a worker holds on a running job.
- * - `winners`: the deduplication table, which holds the first job for each key.
- * - `take`: the command with which a worker requests permission to start jobs.
- * - `takenEnds`: for each partition, the end offset of the jobs that workers have acquired to run.
- * - `asksForAll`: the mode in which every job needs permission. The command `askForAll` sets it.
- * - `enrol`: the command with which a worker acknowledges that mode.
- * - `forgetMs`: the expiry time of an entry.
- * - `passDueTime`: the command that advances a schedule to its next run.
- * - `letterLock`, `lockLetters` and the like: the dead-letter lock and its commands.
+ * This file has the commands that need no row, and row-machine.ts adds the rest. Logs hold these
+ * commands, so their effects must not change. stored.ts has their stored form.
  */
 import { crc32c, present } from '../../base/index.ts'
 import type { DedupClaim, JobRecord } from '../storage/job-record.ts'
+import { Positions } from './stored.ts'
+import type { Position } from './stored.ts'
 
 /**
  * Identifies a job. A job is written as a new record (a copy) at each retry or move. All its copies
@@ -33,16 +22,11 @@ type FinishedJob = JobRef & { readonly valueCrc: number }
 /** What a worker does with a delivered job. `requeue` does not run it. */
 export type Verdict = 'run' | 'drop' | 'requeue'
 
-/**
- * For each partition (named by topic id and index), the offset after the last job that a worker has
- * acquired in order to run it.
- */
-export type AcquiredEndOffsets = ReadonlyArray<readonly [partition: string, end: number]>
-
 /** A worker's request to start these jobs. Its result has a verdict for each. */
-export interface TakeCommand<Job = JobRef> {
+export interface StartCommand<Job = JobRef> {
   readonly jobs: readonly Job[]
-  readonly ends: AcquiredEndOffsets
+  /** How far the worker has acquired records. */
+  readonly positions: readonly Position[]
   readonly nowMs: number
 }
 
@@ -54,7 +38,7 @@ export type Timing =
  * An entry of the deduplication table: the first job with a key. Later jobs with that key within
  * its time window are duplicates.
  */
-interface DedupEntry extends Omit<DedupClaim, 'key'> {
+export interface DedupEntry extends Omit<DedupClaim, 'key'> {
   /**
    * When this entry expires. Null until the job has started, because a duplicate may wait in the
    * queue as long as the job itself.
@@ -88,26 +72,25 @@ export interface StoredSchedule {
   readonly timingVersion: number
   /** The log offset of the last change to `nextDueMs` or `isReserved`. */
   version: number
-  /** The old format lacks both. */
+  /** Version 1 stores neither. */
   overlap?: boolean
   lastRunId?: string
 }
 
 export interface QueueState {
   /** The deduplication table: the first job for each deduplication key, by that key. */
-  readonly winners: Map<string, DedupEntry>
+  readonly dedupEntries: Map<string, DedupEntry>
   /** The jobs that must not start, by {@link discardKey} or {@link finishedKey}. */
   readonly discards: Map<string, DiscardedJob>
-  /** By partition, the offset after the last job that a worker has acquired in order to run it. */
-  readonly takenEnds: Map<string, number>
+  readonly positions: Positions
   readonly schedules: Map<string, StoredSchedule>
-  /** The share group members that have acknowledged `asksForAll` with `enrol`, oldest first. */
+  /** The share group members that have acknowledged `checksAllJobs` with `register`, oldest first. */
   readonly members: Set<string>
   /**
-   * If true, workers must request permission (commit a `take` command) before starting any job, not
+   * If true, workers must request permission (commit a `start` command) before starting any job, not
    * only a deduplicated one. Set by the first pause or cancellation, and never reset.
    */
-  asksForAll: boolean
+  checksAllJobs: boolean
   isPaused: boolean
   /** The offset of the last change to a schedule or to `isPaused`. */
   schedulesVersion: number
@@ -115,11 +98,11 @@ export interface QueueState {
    * The dead-letter lock: the client that is retrying or deleting dead letters, and the offset of
    * the lock's last renewal.
    */
-  letterLock: { readonly owner: string; readonly version: number } | null
-  /** When expired entries were last removed from `winners` and `discards`. */
+  deadLetterLock: { readonly owner: string; readonly version: number } | null
+  /** When expired entries were last removed from `dedupEntries` and `discards`. */
   sweptMs: number
-  /** How many entries of `winners` were evicted early, because there were too many. */
-  overflowCount: number
+  /** How many keys were evicted early, because there were too many. */
+  evictedCount: number
 }
 
 /** The limit on tracked deduplication keys. That many take about 200 MB in each worker. */
@@ -127,7 +110,7 @@ export const DEDUP_KEYS_MAX = 1_000_000
 export const SCHEDULES_MAX = 10_000
 /**
  * The limit on `members`. A share group has at most 1,000 members, and one that is evicted from the
- * set commits `enrol` again.
+ * set commits `register` again.
  */
 const MEMBERS_MAX = 2_000
 const SWEEP_INTERVAL_MS = 600_000
@@ -136,17 +119,17 @@ const DISCARD_RETENTION_MS = 86_400_000
 
 export function initialState(): QueueState {
   return {
-    winners: new Map(),
+    dedupEntries: new Map(),
     discards: new Map(),
-    takenEnds: new Map(),
+    positions: new Positions(),
     schedules: new Map(),
     members: new Set(),
-    asksForAll: false,
+    checksAllJobs: false,
     isPaused: false,
     schedulesVersion: -1,
-    letterLock: null,
+    deadLetterLock: null,
     sweptMs: 0,
-    overflowCount: 0,
+    evictedCount: 0,
   }
 }
 
@@ -165,20 +148,20 @@ export const COMMANDS = {
     removeExpiredEntries(state, nowMs)
   },
 
-  /** Makes workers request permission for every job: see {@link QueueState.asksForAll}. */
-  askForAll(state: QueueState): void {
-    state.asksForAll = true
+  /** Makes workers request permission for every job: see {@link QueueState.checksAllJobs}. */
+  checkAllJobs(state: QueueState): void {
+    state.checksAllJobs = true
   },
 
   /**
-   * Records that these share group members commit `take` before every job from now on. `ends`
+   * Records that these share group members commit `start` before every job from now on. `positions`
    * covers the jobs that they started without doing so.
    */
-  enrol(
+  register(
     state: QueueState,
-    { members, ends }: { members: readonly string[]; ends: AcquiredEndOffsets },
+    { members, positions }: { members: readonly string[]; positions: readonly Position[] },
   ) {
-    advanceAcquiredEndOffsets(state, ends)
+    state.positions.advance(positions)
     for (const member of members) state.members.add(member)
     for (const member of state.members) {
       if (state.members.size <= MEMBERS_MAX) break
@@ -186,9 +169,17 @@ export const COMMANDS = {
     }
   },
 
+  advance(state: QueueState, { positions }: { positions: readonly Position[] }): void {
+    state.positions.advance(positions)
+  },
+
+  /** These two are messages to other programs, and leave the state as it is. */
+  publishSummary(_state: QueueState, _command: { summary: object }): void {},
+  requestEarlyMoves(_state: QueueState, _command: { earlyMoves: object }): void {},
+
   setPaused(state: QueueState, { isPaused }: { isPaused: boolean }, offset: number): void {
     state.isPaused = isPaused
-    state.asksForAll ||= isPaused
+    state.checksAllJobs ||= isPaused
     state.schedulesVersion = offset
   },
 
@@ -270,7 +261,7 @@ export const COMMANDS = {
   },
 
   /** Advances a schedule to its next due time, after the job for `dueMs` has been written. */
-  passDueTime(
+  advanceSchedule(
     state: QueueState,
     command: {
       name: string
@@ -294,36 +285,30 @@ export const COMMANDS = {
    * Tries to acquire the dead-letter lock, and returns true on success. `command.version` is the
    * version of an expired lock to take over, or null.
    */
-  lockLetters(
+  lockDeadLetters(
     state: QueueState,
     command: { owner: string; version: number | null },
     offset: number,
   ) {
-    const { letterLock: lock } = state
+    const { deadLetterLock: lock } = state
     const isFree = lock === null || lock.owner === command.owner || lock.version === command.version
-    if (isFree) state.letterLock = { owner: command.owner, version: offset }
+    if (isFree) state.deadLetterLock = { owner: command.owner, version: offset }
     return isFree
   },
 
-  renewLetterLock(state: QueueState, { owner }: { owner: string }, offset: number): boolean {
-    if (state.letterLock?.owner !== owner) return false
-    state.letterLock = { owner, version: offset }
+  renewDeadLetterLock(state: QueueState, { owner }: { owner: string }, offset: number): boolean {
+    if (state.deadLetterLock?.owner !== owner) return false
+    state.deadLetterLock = { owner, version: offset }
     return true
   },
 
-  unlockLetters(state: QueueState, { owner }: { owner: string }): void {
-    if (state.letterLock?.owner === owner) state.letterLock = null
+  unlockDeadLetters(state: QueueState, { owner }: { owner: string }): void {
+    if (state.deadLetterLock?.owner === owner) state.deadLetterLock = null
   },
 }
 
 type CommandType = keyof typeof COMMANDS
 export type CommandFields<Type extends CommandType> = Parameters<(typeof COMMANDS)[Type]>[1]
-
-/** Stops the state machine at a command that these rules lack. */
-export function checkCommandType(commands: object, type: string): void {
-  if (!Object.hasOwn(commands, type))
-    throw new Error(`the command '${type}' needs a later version of Highwater`)
-}
 
 /** Strips the job's key, value and headers. */
 export function toJobRef({ id, claim, dueMs }: JobRef): JobRef {
@@ -356,11 +341,8 @@ export function discardKey({ id, claim }: JobRef): string {
   return `${claim?.token ?? ''} ${id}`
 }
 
-export function isDuplicate(
-  { winners: dedupTable }: Readonly<QueueState>,
-  { claim }: JobRef,
-): boolean {
-  const entry = claim === null ? undefined : dedupTable.get(claim.key)
+export function isDuplicate({ dedupEntries }: Readonly<QueueState>, { claim }: JobRef): boolean {
+  const entry = claim === null ? undefined : dedupEntries.get(claim.key)
   if (claim === null || entry === undefined || entry.token === claim.token) return false
   return claim.fromMs < entry.untilMs && entry.fromMs < claim.untilMs
 }
@@ -375,11 +357,11 @@ export function claim(state: QueueState, job: JobRef): void {
   if (isDuplicate(state, job)) {
     const forgetMs = Math.max(untilMs, job.dueMs) + DISCARD_RETENTION_MS
     state.discards.set(discardKey(job), { status: 'waiting', dueMs: job.dueMs, forgetMs })
-  } else if (fromMs > (state.winners.get(key)?.fromMs ?? -Infinity)) {
+  } else if (fromMs > (state.dedupEntries.get(key)?.fromMs ?? -Infinity)) {
     // Delete first, so that the map's insertion order stays oldest first.
-    state.winners.delete(key)
-    state.winners.set(key, { token, fromMs, untilMs, forgetMs: null })
-    if (state.winners.size > DEDUP_KEYS_MAX) evictOldestDedupEntries(state)
+    state.dedupEntries.delete(key)
+    state.dedupEntries.set(key, { token, fromMs, untilMs, forgetMs: null })
+    if (state.dedupEntries.size > DEDUP_KEYS_MAX) evictOldestDedupEntries(state)
   }
 }
 
@@ -407,32 +389,20 @@ function cancel(state: QueueState, job: JobRef): void {
   // A job id that the caller chose may be reused after a cancellation. The deduplication key of a
   // scheduled run or a retried dead letter stays in use.
   if (present(job.claim, 'A deduplicated job has a deduplication key').key === job.id)
-    state.winners.delete(job.id)
+    state.dedupEntries.delete(job.id)
   else entry.forgetMs ??= entry.untilMs + DISCARD_RETENTION_MS
 }
 
 /** The entry for the job's deduplication key, or null unless it belongs to this job. */
-export function dedupEntryOf(
-  { winners: dedupTable }: QueueState,
-  { claim }: JobRef,
-): DedupEntry | null {
-  const entry = claim === null ? undefined : dedupTable.get(claim.key)
+export function dedupEntryOf({ dedupEntries }: QueueState, { claim }: JobRef): DedupEntry | null {
+  const entry = claim === null ? undefined : dedupEntries.get(claim.key)
   return entry !== undefined && entry.token === claim?.token ? entry : null
-}
-
-export function advanceAcquiredEndOffsets(
-  { takenEnds }: QueueState,
-  ends: AcquiredEndOffsets,
-): void {
-  for (const [partition, end] of ends) {
-    takenEnds.set(partition, Math.max(end, takenEnds.get(partition) ?? 0))
-  }
 }
 
 export function removeExpiredEntries(state: QueueState, nowMs: number): void {
   if (Math.abs(nowMs - state.sweptMs) < SWEEP_INTERVAL_MS) return
   state.sweptMs = nowMs
-  for (const entries of [state.winners, state.discards]) {
+  for (const entries of [state.dedupEntries, state.discards]) {
     for (const [key, { forgetMs }] of entries) {
       if (forgetMs !== null && forgetMs <= nowMs) entries.delete(key)
     }
@@ -445,10 +415,10 @@ export function removeExpiredEntries(state: QueueState, nowMs: number): void {
 
 /** Evicts 1 % at once, because iterating a Map from its start has to skip the deleted entries. */
 function evictOldestDedupEntries(state: QueueState): void {
-  for (const key of state.winners.keys()) {
-    if (state.winners.size <= DEDUP_KEYS_MAX * 0.99) break
-    state.winners.delete(key)
-    state.overflowCount += 1
+  for (const key of state.dedupEntries.keys()) {
+    if (state.dedupEntries.size <= DEDUP_KEYS_MAX * 0.99) break
+    state.dedupEntries.delete(key)
+    state.evictedCount += 1
   }
 }
 

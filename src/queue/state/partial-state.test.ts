@@ -22,22 +22,22 @@ it(
     const some = () => jobs.filter(() => entropy.random() < 0.005)
     for (let round = 0; round < 4; round++) {
       // It stores a snapshot.
-      if (round === 2) await whole.upgrade()
+      if (round === 2) await whole.erase()
       const added = some().map(({ id }, at) => jobOf(round === 1 ? `new ${at % 9}` : id))
       await Promise.all(added.map((job) => whole.recordDedupKey(job)))
       jobs.push(...added)
       if (round !== 1) {
         await whole.commit('cancel', { jobs: some().map(({ claim }) => claim), nowMs: 2 })
-        await whole.commit('take', {
+        await whole.commit('start', {
           jobs: some().map((it) => ({ ...it, delivery: 1 })),
-          ends: [],
+          positions: [],
           nowMs: 2,
         })
       }
       await whole.load()
       const id = round === 3 ? '16999' : '15000'
       const answersOf = (state: RowState) => [
-        { ...summarize(state, 2), entryCount: 0 },
+        { ...summarize(state), entryCount: 0 },
         jobs.filter((job) => isDiscarded(state, job)),
         rowOfId(state, id),
       ]

@@ -1,5 +1,5 @@
 /**
- * A read-only copy of version 2 of the shared state, without the rows that counts and lists do not
+ * A read-only copy of the shared state, without the rows that counts and lists do not
  * need. Only changes with the same id can make a job a duplicate, or cancel it. So an own id that
  * occurs just once in the snapshot and the log after it is left out, but for 4 bytes of its hash.
  */
@@ -7,13 +7,13 @@ import { assert } from '../../base/index.ts'
 import type { LogRecord, ReplicatedLog } from '../../replicated/client/index.ts'
 import type { JobRef } from './machine.ts'
 import { loadReplicatedLog } from './replicated-log.ts'
-import { apply, initialRowState } from './row-machine.ts'
+import { apply, initialRowState, SNAPSHOT_FORMAT } from './row-machine.ts'
 import type { QueueCommand } from './row-machine.ts'
 import { rowFilter } from './row-table.ts'
 import type { RowKind } from './row-table.ts'
 import { hashOfHolder, isRetriedLetter, mustNotRun } from './rows.ts'
 import type { RowState } from './rows.ts'
-import { filterRowsOfSnapshot, ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { COMMAND_FORMAT, countsInAnyVersion, filterRowsOfSnapshot } from './stored.ts'
 
 /** A state with fewer entries is read whole. */
 export const LARGE_STATE_ENTRIES = 10_000
@@ -54,13 +54,13 @@ export class PartialState {
     if (plan === null) return null
     const { end, needsNextJob, omitted } = plan
     const state = snapshot
-      ? ROW_SNAPSHOT_FORMAT.decode(splitSnapshot(snapshot.data).state)
+      ? SNAPSHOT_FORMAT.decode(splitSnapshot(snapshot.data).state)
       : initialRowState()
     for await (const [change, offset] of changesOf(log, snapshot?.offset ?? 0, end)) {
       const isSmall = state.rows.size < LARGE_STATE_ENTRIES
       const jobs = jobsOf(change).filter((job) => {
         const isOwnClaim = change.type === 'claim' && 'id' in job && job.claim?.key === job.id
-        return needsNextJob(isSmall || !isOwnClaim || state.winners.has(job.id))
+        return needsNextJob(isSmall || !isOwnClaim || state.dedupEntries.has(job.id))
       })
       apply(state, change.type === 'claim' ? Object.assign(change, { jobs }) : change, offset)
     }
@@ -120,9 +120,11 @@ async function* changesOf(log: ReplicatedLog, from: number, offsetEnd: number) {
   const { upgradeOf, versionOf } = (await loadReplicatedLog()).builtInMachines
   const changeIn = (record: LogRecord): Change | null => {
     if (versionOf(record) > 2) throw new Error('the queue needs a later version of Highwater')
-    if (upgradeOf(record) !== null) return null
-    const change = JSON.parse(String(record.value)) as Change
-    return versionOf(record) === 2 || change.type === 'claim' ? change : null
+    const { value } = record
+    if (value === null || upgradeOf(record) !== null) return null
+    return versionOf(record) === 2 || countsInAnyVersion(value)
+      ? COMMAND_FORMAT.decode(value)
+      : null
   }
   for await (const record of log.iterate(from, { offsetEnd })) {
     const change = changeIn(record)

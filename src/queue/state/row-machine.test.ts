@@ -1,11 +1,9 @@
 import { expect, it } from 'vitest'
-import { OLD_RULES } from '../old-format/rules.ts'
-import { initialState } from './machine.ts'
 import type { JobRef } from './machine.ts'
-import { apply, migrate } from './row-machine.ts'
+import { apply, initialRowState, SNAPSHOT_FORMAT } from './row-machine.ts'
 import type { CommandFields, CommandType, JobEvent } from './row-machine.ts'
 import { DAY_MS, rowOfId } from './rows.ts'
-import { ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { VERSION_1 } from './version-1.ts'
 
 const HOLDS = 2 ** 31
 
@@ -14,16 +12,16 @@ function jobWith(id: string, token: number, day = 0, key = id): JobRef {
 }
 
 function newMachine() {
-  const state = migrate(initialState())
+  const state = initialRowState()
   const commit = <Type extends CommandType>(type: Type, fields: CommandFields<Type>) =>
     apply(state, { type, ...fields }, 0)
   return {
     state,
     commit,
     take: (day: number, jobs: JobRef[], delivery = 1) =>
-      commit('take', {
+      commit('start', {
         jobs: jobs.map((it) => ({ ...it, delivery })),
-        ends: [],
+        positions: [],
         nowMs: day * DAY_MS,
       }),
     record: (event: JobEvent['event'], jobs: JobRef[], day = 0) =>
@@ -69,7 +67,7 @@ it('rows outlast a snapshot and the removal of others, and those of vanished job
     jobs.filter((_, index) => index % 3 > 0),
   )
   take(2, [])
-  const copy = ROW_SNAPSHOT_FORMAT.decode(Buffer.concat(ROW_SNAPSHOT_FORMAT.encode(state)))
+  const copy = SNAPSHOT_FORMAT.decode(Buffer.concat(SNAPSHOT_FORMAT.encode(state)))
   for (const it of [state, copy]) {
     expect(jobs.map(({ id }) => rowOfId(it, id)?.row.token)).toEqual(
       jobs.map((_, index) => (index % 3 > 0 ? undefined : index)),
@@ -106,12 +104,21 @@ it('due times beyond their limit push out only other due times', { tags: 'long' 
     'done',
     Array.from({ length: 250_001 }, (_, at) => jobWith(`s@${at}`, 1, 0, `schedule s@${at}`)),
   )
-  expect([...['own', 's@0', 's@250000'].map(statusOf), state.overflowCount]).toEqual([
+  expect([...['own', 's@0', 's@250000'].map(statusOf), state.evictedCount]).toEqual([
     'done',
     undefined,
     'done',
     0,
   ])
+})
+
+it('above a million ids, each is kept for its window, and the others go', { tags: 'ci' }, () => {
+  const { state, take, record } = newMachine()
+  const jobs = Array.from({ length: 1_000_001 }, (_, at) => jobWith(`${at}`, 1))
+  record('done', jobs)
+  expect(take(0.5, [jobWith('0', 2, 0.5)])).toEqual(['drop'])
+  take(1, [])
+  expect(state.rows.size).toBe(950_001)
 })
 
 it('a job waits again after its own delivery has ended, and a cancelled one stays cancelled', () => {
@@ -140,11 +147,11 @@ it('the row of an id stays while an earlier job with that id is unfinished', () 
 })
 
 it('a late claim does not make a job wait that has started before the upgrade', () => {
-  const old = OLD_RULES.initial()
+  const old = VERSION_1.initial()
   const [started, waiting] = [jobWith('started', 1), jobWith('waiting', 1)]
-  const take = { type: 'take', jobs: [started], ends: [], nowMs: 0 }
-  OLD_RULES.apply(old, take, 0)
-  const state = migrate(old)
+  const take = { type: 'start', jobs: [started], positions: [], nowMs: 0 } as const
+  VERSION_1.apply(old, take, 0)
+  const state = VERSION_1.migrate(old)
   const claim = { type: 'claim', jobs: [started, waiting] } as const
   apply(state, claim, 0)
   expect(['started', 'waiting'].map((id) => rowOfId(state, id)?.row.status)).toEqual([
@@ -153,11 +160,10 @@ it('a late claim does not make a job wait that has started before the upgrade', 
   ])
 })
 
-it('an enrolment from before the first pause does not count, and an unknown command stops the state', () => {
+it('a registration from before the first pause does not count', () => {
   const { state, commit } = newMachine()
   commit('setPaused', { isPaused: true })
-  for (const asksForAll of [false, true])
-    commit('enrol', { members: [String(asksForAll)], ends: [], asksForAll })
+  for (const checksAllJobs of [false, true])
+    commit('register', { members: [String(checksAllJobs)], positions: [], checksAllJobs })
   expect([...state.members]).toEqual(['true'])
-  expect(() => apply(state, { type: 'toString' as never }, 0)).toThrow('needs a later version')
 })

@@ -1,22 +1,15 @@
 /**
- * The commands of version 2 of the shared state, in which each job with a claim has a row (rows.ts).
- * The others are in machine.ts. Their names and fields are stored.
+ * The commands of the shared state that concern rows, of which each job with a claim has one (rows.ts).
+ * The others are in machine.ts.
  */
 import { present } from '../../base/index.ts'
 import * as common from './machine.ts'
-import type {
-  CommandFields as CommonFields,
-  JobRef,
-  QueueState,
-  TakeCommand,
-  Verdict,
-} from './machine.ts'
+import type { CommandFields as CommonFields, JobRef, StartCommand, Verdict } from './machine.ts'
 import { RowTable } from './row-table.ts'
 import type { Row } from './row-table.ts'
 import {
   admit,
   DAY_MS,
-  enforceLimits,
   holderOf,
   isOver,
   isRetriedLetter,
@@ -25,18 +18,22 @@ import {
   rowOfToken,
   sweep,
   update,
+  watchLimits,
 } from './rows.ts'
 import type { RowState, SeenJob } from './rows.ts'
+import { snapshotFormatOf } from './stored.ts'
 
-export type TakenJob = SeenJob & Pick<Row, 'delivery'>
+export type StartingJob = SeenJob & Pick<Row, 'delivery'>
 
 /**
  * - `stored`: a record of the job lies in the list that its `dueMs` tells.
  * - `moved`: the same, because its delay has ended.
  * - `released`: the delivery has ended, and a copy is about to be written.
+ * - `done`, `dead`: the job has ended so.
+ * - `removed`: the record of a job that must not run has left its list.
  */
 export type JobEvent = SeenJob & {
-  readonly event: 'stored' | 'moved' | 'released' | 'done' | 'dead'
+  readonly event: 'stored' | 'moved' | 'released' | 'done' | 'dead' | 'removed'
   readonly delivery?: number | undefined
 }
 
@@ -47,18 +44,18 @@ const COMMANDS = {
   ...common.COMMANDS,
 
   /** Records the claims of jobs that have been written. */
-  claim(state: RowState, { jobs }: { jobs: readonly JobRef[]; summary?: object }): void {
+  claim(state: RowState, { jobs }: { jobs: readonly JobRef[] }): void {
     for (const job of jobs) {
       // A job that has started under version 1 may be done, so a late claim must not make it wait.
       if ((common.dedupEntryOf(state, job)?.forgetMs ?? null) === null) admit(state, job)
     }
   },
 
-  take(state: RowState, command: TakeCommand<TakenJob>): Verdict[] {
-    const { jobs, ends, nowMs } = command
+  start(state: RowState, command: StartCommand<StartingJob>): Verdict[] {
+    const { jobs, positions, nowMs } = command
     if (state.isPaused) return jobs.map(() => 'requeue')
-    const verdicts = jobs.map((job) => start(state, job, nowMs))
-    common.advanceAcquiredEndOffsets(state, ends)
+    const verdicts = jobs.map((job) => startJob(state, job, nowMs))
+    state.positions.advance(positions)
     common.removeExpiredEntries(state, nowMs)
     sweep(state, nowMs)
     return verdicts
@@ -67,8 +64,8 @@ const COMMANDS = {
   record(state: RowState, { jobs, nowMs }: { jobs: readonly JobEvent[]; nowMs: number }): void {
     for (const job of jobs) {
       if (job.event === 'released') release(state, job, nowMs)
-      else if (job.event === 'done' || job.event === 'dead') end(state, job, job.event, nowMs)
-      else locate(state, job, nowMs)
+      else if (job.event === 'stored' || job.event === 'moved') locate(state, job, nowMs)
+      else end(state, job, job.event === 'done' ? 'done' : 'dead', nowMs)
     }
   },
 
@@ -96,9 +93,14 @@ const COMMANDS = {
     })
   },
 
-  /** Workers enrol at once, and again when they have to ask for all jobs. */
-  enrol(state: RowState, command: CommonFields<'enrol'> & { asksForAll: boolean }): void {
-    if (command.asksForAll === state.asksForAll) common.COMMANDS.enrol(state, command)
+  /** Workers register at once, and again when they have to check all jobs. */
+  register(state: RowState, command: CommonFields<'register'> & { checksAllJobs: boolean }): void {
+    if (command.checksAllJobs === state.checksAllJobs) common.COMMANDS.register(state, command)
+  },
+
+  /** As `register`, it has no effect if its writer has not seen that workers check all jobs. */
+  advance(state: RowState, command: CommonFields<'advance'> & { checksAllJobs: boolean }): void {
+    if (command.checksAllJobs === state.checksAllJobs) common.COMMANDS.advance(state, command)
   },
 
   setSchedule(
@@ -114,9 +116,9 @@ const COMMANDS = {
     return true
   },
 
-  passDueTime(state: RowState, command: CommonFields<'passDueTime'>, offset: number): void {
+  advanceSchedule(state: RowState, command: CommonFields<'advanceSchedule'>, offset: number): void {
     COMMANDS.claim(state, { jobs: [command.job] })
-    common.COMMANDS.passDueTime(state, command, offset)
+    common.COMMANDS.advanceSchedule(state, command, offset)
   },
 }
 
@@ -126,20 +128,18 @@ export type CommandResult<Type extends CommandType> = ReturnType<(typeof COMMAND
 export type QueueCommand = { readonly type: CommandType }
 
 export function initialRowState(): RowState {
-  return migrate(common.initialState())
+  const rows = { rows: new RowTable(), rowsSweptMs: 0, hasForgottenJobs: false }
+  return { ...common.initialState(), version: 2, ...rows }
 }
 
-/** Version 1 does not know where its jobs are. Each gets its row when it is next seen. */
-export function migrate(state: QueueState): RowState {
-  return { ...state, rows: new RowTable(), rowsSweptMs: 0, hasForgottenJobs: false }
-}
+export const SNAPSHOT_FORMAT = snapshotFormatOf(2, initialRowState)
 
 export function apply(state: RowState, command: QueueCommand, offset: number): unknown {
-  common.checkCommandType(COMMANDS, command.type)
-  const { asksForAll } = state
+  const { checksAllJobs } = state
+  const evict = watchLimits(state)
   const result = COMMANDS[command.type](state, command as never, offset)
-  if (state.asksForAll !== asksForAll) state.members.clear()
-  enforceLimits(state)
+  if (state.checksAllJobs !== checksAllJobs) state.members.clear()
+  evict()
   return result
 }
 
@@ -147,11 +147,11 @@ export function isOverdue(row: Row, nowMs: number): boolean {
   return !isOver(row) && Math.max(row.dueMs, row.changedMs) + DAY_MS < nowMs
 }
 
-function start(state: RowState, job: TakenJob, nowMs: number): Verdict {
+function startJob(state: RowState, job: StartingJob, nowMs: number): Verdict {
   const found = admit(state, job)
   if (found === null) return common.decideVerdict(state, job, nowMs)
   const { row } = found
-  // A `cancel` that has begun before the upgrade leaves its entry in `discards`.
+  // A `cancel` that has begun under version 1 leaves its entry in `discards`.
   const isInMaps =
     state.discards.has(common.discardKey(job)) ||
     (job.claim !== null && isRetriedLetter(job.id, job.claim))

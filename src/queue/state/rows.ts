@@ -1,23 +1,25 @@
 /**
- * How a job with a claim gets, finds and loses its row. These are rules of version 2 of the shared
- * state, so a change of their effect needs a version 3.
+ * How a job with a claim gets, finds and loses its row. Stored commands are replayed by these rules,
+ * so a change of their effect needs a new version of the shared state.
  *
  * The newest job of a key is its holder, and has the row under that key. Duplicates and earlier jobs
  * have theirs under the key and their token. So a job is judged once, however often it is seen.
  */
 import { assert } from '../../base/index.ts'
-import { holdsIdWhileWaiting } from '../storage/job-record.ts'
+import { holdsIdWhileWaiting, isGeneratedId } from '../storage/job-record.ts'
 import type { DedupClaim } from '../storage/job-record.ts'
 import * as common from './machine.ts'
 import type { JobRef, QueueState, StoredSchedule } from './machine.ts'
 import { hashOfKey } from './row-table.ts'
 import type { Row, RowKind, RowTable } from './row-table.ts'
 
-/** `winners` and `discards` remain for plain jobs, dead letters, and the jobs of version 1. */
+/** `dedupEntries` and `discards` remain for plain jobs, dead letters, and the jobs of version 1. */
 export interface RowState extends QueueState {
+  /** Version 1 has no row (version-1.ts). */
+  readonly version: 1 | 2
   readonly rows: RowTable
   rowsSweptMs: number
-  /** A job may wait without a row, because the table was full. */
+  /** A job may wait without a row: up to Highwater 0.7, a full table evicted those of unfinished jobs. */
   hasForgottenJobs: boolean
 }
 
@@ -34,12 +36,10 @@ export const DAY_MS = 86_400_000
 const SWEEP_INTERVAL_MS = 3_600_000
 const SCHEDULE_PREFIX = 'schedule '
 
-/** Each class has its own limit, so that none pushes out another. A cancelled job that waits has none. */
+/** For the rows of jobs that are over. Each class has its own limit, so that none pushes out another. */
 const LIMITS: ReadonlyArray<readonly [rowsMax: number, matches: (kind: RowKind) => boolean]> = [
   [common.DEDUP_KEYS_MAX, (it) => isOver(it) && it.isOwn],
   [250_000, (it) => isOver(it) && !it.isOwn],
-  [4_000_000, (it) => isOpen(it) && it.isOwn],
-  [4_000_000, (it) => !isOver(it) && !it.isOwn && it.status !== 'cancelled'],
 ]
 
 export function isOpen({ status }: RowKind): boolean {
@@ -86,19 +86,6 @@ export function isDiscarded(state: Readonly<RowState>, job: JobRef): boolean {
   return found === null ? common.isDiscarded(state, job) : mustNotRun(found.row)
 }
 
-/** True if the job is a duplicate of another, whether or not the state has an entry for it yet. */
-export function isIdHeldByOther(state: Readonly<RowState>, job: JobRef): boolean {
-  const { id, claim } = job
-  if (claim === null || isRetriedLetter(id, claim)) return false
-  const found = rowOfJob(state, job)
-  if (found !== null) return found.row.status === 'duplicate'
-  if (common.dedupEntryOf(state, job) !== null) return false
-  const holder = holderOf(state, claim.key)?.row
-  return (
-    common.isDuplicate(state, job) || (holder !== undefined && excludes(holder, newRow(job, claim)))
-  )
-}
-
 /**
  * True if the job has started under version 1, which records no ends, and nothing is known of it since.
  * A new row for it might wait for ever. The command `record` would make one, so its callers ask first.
@@ -132,7 +119,7 @@ export function admit(state: RowState, job: SeenJob, isDuplicate = false): Found
   const holder = holderOf(state, key)?.row ?? null
   const isScheduled = key !== id && key === SCHEDULE_PREFIX + id
   const schedule = isScheduled ? state.schedules.get(id.slice(0, id.lastIndexOf('@'))) : undefined
-  if (common.dedupEntryOf(state, job) !== null) state.winners.delete(key)
+  if (common.dedupEntryOf(state, job) !== null) state.dedupEntries.delete(key)
   else if (
     isDuplicate ||
     common.isDuplicate(state, job) ||
@@ -171,25 +158,38 @@ export function sweep(state: RowState, nowMs: number): void {
   })
 }
 
-/** Evicts a twentieth of a class that is too large: first the rows that deduplicate nothing. */
-export function enforceLimits(state: RowState): void {
-  const { rows, sweptMs } = state
-  for (const [rowsMax, matches] of LIMITS) {
-    if (rows.size <= rowsMax || rows.count(matches) <= rowsMax) continue
-    let excess = rows.count(matches) - (rowsMax - rowsMax / 20)
-    for (const evictsNeeded of [false, true]) {
-      if (excess === 0) break
+/**
+ * Call it before a command, and the returned function after it. That evicts rows that deduplicate
+ * nothing, until a class that is too large is a twentieth below its limit. Other rows stay, so a class
+ * can remain too large. It is then searched again only with each sweep.
+ */
+export function watchLimits(state: RowState): () => void {
+  const { rows, rowsSweptMs } = state
+  const excessOf = ([rowsMax, matches]: (typeof LIMITS)[number]): number =>
+    rows.size <= rowsMax ? 0 : rows.count(matches) - rowsMax
+  const wasTooLarge = LIMITS.map((limit) => excessOf(limit) > 0)
+  return () => {
+    for (const [at, limit] of LIMITS.entries()) {
+      if (excessOf(limit) <= 0 || (wasTooLarge[at] && state.rowsSweptMs === rowsSweptMs)) continue
+      const [rowsMax, matches] = limit
+      let excess = excessOf(limit) + rowsMax / 20
       rows.rewrite((row) => {
-        const isNeeded = !isOver(row) || row.otherCount > 0 || (row.isOwn && row.untilMs > sweptMs)
-        if (excess === 0 || !matches(row) || (isNeeded && !evictsNeeded)) return row
+        const isNeeded = row.otherCount > 0 || (row.isOwn && row.untilMs > state.sweptMs)
+        if (excess === 0 || isNeeded || !matches(row)) return row
         excess -= 1
-        if (isNeeded) state.overflowCount += 1
-        state.hasForgottenJobs ||= isOpen(row) || row.otherCount > 0
         return null
       })
     }
-    assert(excess === 0, 'The table has as many rows as it has counted')
   }
+}
+
+/** True if the id's row may not be that of its only job, so that `cancel` must scan. */
+export function mayLackRow(state: Readonly<RowState>, id: string): boolean {
+  const { dedupEntries, hasForgottenJobs } = state
+  if (dedupEntries.has(id) || dedupEntries.has(SCHEDULE_PREFIX + id)) return true
+  const found = rowOfId(state, id)
+  if (found === null) return hasForgottenJobs || isGeneratedId(id)
+  return found.row.otherCount > 0 || (!found.row.isOwn && isGeneratedId(id))
 }
 
 export function placeOf({ dueMs }: JobRef): Row['place'] {

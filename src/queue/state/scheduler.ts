@@ -158,9 +158,9 @@ export class Scheduler {
       )
       // `requeue` also enqueues a new job. If the job is too large, it writes a dead letter.
       await store.requeue(job)
-      // The job is stored, so advance the schedule to its next due time (command `passDueTime`).
+      // The job is stored, so advance the schedule to its next due time (command `advanceSchedule`).
       const change = { name, timingVersion, job: toJobRef(job), dueMs, nextDueMs }
-      await this.#sharedState.commitIfMachineOpen('passDueTime', change)
+      await this.#sharedState.commitIfMachineOpen('advanceSchedule', change)
     } catch (error) {
       if (!stopping.aborted) this.#backOff(name, version, this.#retries.onFailure(error))
     }

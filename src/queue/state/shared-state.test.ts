@@ -14,7 +14,7 @@ it(
     const program = { report: (error: Error) => void problems.push(error.message), warn() {} }
     const layout = layoutOf('q')
     const state = new SharedState(world.client(), layout, program)
-    await state.load()
+    await state.commit('claim', { jobs: [] })
     const client = world.client()
     const partitions = await partitionsOf(client, [`${layout.state}.meta`], [META.manifests])
     const snapshotCount = async () =>

@@ -35,6 +35,10 @@ export interface Backlog extends PartitionOffsetRange {
   readonly start: number
   /** The group has finished all records below it. */
   readonly unfinishedFrom: number
+  /** How many of its records the group has not finished. */
+  readonly unfinishedCount: number
+  /** True if the group may have finished records beyond `from`. */
+  readonly isEstimate: boolean
   readonly topicUuid: Uuid
   /**
    * Identifies the partition: the topic's id (its name for delayed jobs) and the partition number.
@@ -47,6 +51,8 @@ export interface RecordCount {
   readonly count: number
   /** By partition: the end of the records that were counted. */
   readonly ends: ReadonlyMap<number, number>
+  /** How many of them are records of the option `topic`. */
+  readonly externalCount?: number
 }
 
 /** Includes running jobs. A job that is being moved to another topic may count twice. */
@@ -63,6 +69,10 @@ export async function countBacklog(
   const { group: topic } = groupOf(layout, state)
   return {
     count: counts.reduce((sum, count) => sum + count, 0),
+    externalCount: counts.reduce(
+      (sum, count, at) => sum + (lags[at]?.topic === topic ? 0 : count),
+      0,
+    ),
     ends: new Map(lags.flatMap((it) => (it.topic === topic ? [[it.partition, it.end ?? 0]] : []))),
   }
 }
@@ -116,13 +126,16 @@ export async function findBacklogs(
     const partitionLabel = state === 'waiting' ? partitionName(topicId, partition.partition) : name
     const isEstimate = committed !== undefined && acquiredEnd > committed.offset
     const finishedEnd =
-      isExact && isEstimate ? await fetchFinishedEndOffset(client, group.group, partition) : 0
+      isExact && isEstimate ? await fetchFinishedEndOffset(client, group.group, partition) : null
+    const unfinishedFrom = Math.max(start, committed?.offset ?? 0)
     return {
       ...partition,
       start,
-      unfinishedFrom: Math.max(start, committed?.offset ?? 0),
+      unfinishedFrom,
+      unfinishedCount: Math.max(0, Math.min(committed?.lag ?? Infinity, end - unfinishedFrom)),
+      isEstimate: isEstimate && finishedEnd === null,
       topicUuid: topicId,
-      from: Math.max(start, acquiredEnd, finishedEnd),
+      from: Math.max(start, acquiredEnd, finishedEnd ?? 0),
       to: end,
       partitionLabel,
     }

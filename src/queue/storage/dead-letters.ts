@@ -67,6 +67,8 @@ export async function countDeadLetters(
 interface RemovalOptions {
   /** End offsets from {@link countDeadLetters}. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
+  /** Of several dead letters with an id, only that with this {@link StoredDeadLetter.origin} goes. */
+  readonly origin?: string | undefined
   readonly onRemoved: (id: string) => void
   /** Updates the job's row in the shared state. */
   readonly record: (job: JobRecord, event: 'dead' | 'stored') => Promise<void>
@@ -89,12 +91,14 @@ export async function removeDeadLetters(
   store: JobStore,
   purpose: 'retry' | 'delete',
   ids: readonly string[] | null,
-  { ends, onRemoved, record, lock }: RemovalOptions,
+  { ends, origin: onlyOrigin, onRemoved, record, lock }: RemovalOptions,
 ): Promise<number> {
   const { client, layout } = store
   const idsToRemove = ids === null ? null : new Set(ids)
-  const shouldRemove = ({ job, isForeign }: StoredDeadLetter): boolean =>
-    (idsToRemove?.has(job.id) ?? true) && !(isForeign && purpose === 'retry')
+  const shouldRemove = ({ job, origin, isForeign }: StoredDeadLetter): boolean =>
+    (idsToRemove?.has(job.id) ?? true) &&
+    (onlyOrigin ?? origin) === origin &&
+    !(isForeign && purpose === 'retry')
   /** How many retried jobs were too large, and are dead letters again. */
   let refusedCount = 0
   const retryOrKeep = async (letter: StoredDeadLetter): Promise<void> => {

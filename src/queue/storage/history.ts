@@ -3,7 +3,7 @@
  * Its key is the job's id, and its value a {@link HistoryEntry} as JSON. The topic's retention
  * deletes it. Ids are reused, so a worker names the job in a header: see {@link EntryOwner}.
  */
-import { crc32c, partitionName } from '../../base/index.ts'
+import { crc32c, partitionName, lostByJson } from '../../base/index.ts'
 import { alterConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
 import type { TopicPlan } from '../../client/admin/index.ts'
 import { checkError, retry } from '../../client/index.ts'
@@ -11,7 +11,6 @@ import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { HistoryEntry } from '../api.ts'
-import { plainJson } from '../codecs.ts'
 import { addedMsOf } from './job-record.ts'
 import type { JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
@@ -28,7 +27,6 @@ const ENTRIES_MAX = 1_000
 const BATCH_BYTES_MAX = 1024 * 1024
 /** A write that takes this long may be waiting for a topic that has been deleted. */
 const DELETION_CHECK_MS = 1_000
-const RESULT_CODEC = plainJson(() => {})
 const OWNER_HEADER = 'highwater.job.owner'
 /** A search reads so many records from the end, and then four times as many in each step. */
 const FIRST_STEP_RECORDS = 32
@@ -218,13 +216,21 @@ function partitionOf(key: Buffer): number {
 
 function storedResult(result: unknown): Pick<HistoryEntry, 'result' | 'isResultOmitted'> {
   try {
-    const text = RESULT_CODEC.encode(result ?? null) as string
+    const text = JSON.stringify(result ?? null, unlessEmptied)
     if (Buffer.byteLength(text) <= RESULT_BYTES_MAX)
       return { result: JSON.parse(text), isResultOmitted: false }
   } catch {
     // A handler may return anything, and its job is done all the same.
   }
   return { result: null, isResultOmitted: true }
+}
+
+/** A result is promised only as JSON has it. But that would keep nothing of NaN, a Map or private fields. */
+function unlessEmptied(_key: string, value: unknown): unknown {
+  const hasFields = typeof value === 'object' && Object.keys(value ?? {}).length > 0
+  const isChecked = typeof value === 'number' || (typeof value === 'object' && !hasFields)
+  if (isChecked && lostByJson(value) !== null) throw new TypeError('JSON cannot keep it')
+  return value
 }
 
 /** Nothing for a record of another producer. */

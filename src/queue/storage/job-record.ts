@@ -141,7 +141,7 @@ export function newIdClaim(
   return windowMs === undefined ? { ...claim, token: claim.token + 2 ** 31 } : claim
 }
 
-/** It is a bit of the token, because that survives the workers and the state of Highwater 0.3. */
+/** It is stored as a bit of the token. */
 export function holdsIdWhileWaiting({ token }: DedupClaim): boolean {
   return token >= 2 ** 31
 }
@@ -166,8 +166,12 @@ export function isGeneratedId(id: string): boolean {
   return isIdFromAdd(id) || /-\d+@\d+$/.test(id)
 }
 
-/** True if the id has the form of those that `add` makes up. */
-export function isIdFromAdd(id: string): boolean {
+/** As {@link isGeneratedId}, but false for any id that a caller is likely to choose. */
+export function hasGeneratedForm(id: string): boolean {
+  return isIdFromAdd(id) || /^[\w-]{22}-\d+(-\d+-\d+)?@\d+$/.test(id)
+}
+
+function isIdFromAdd(id: string): boolean {
   return /^[\w-]{22}\.\d+$/.test(id)
 }
 
@@ -203,7 +207,7 @@ export function waitMsOf(record: ConsumedRecord): number | null {
 
 /**
  * Not a real job: a record that is written to read a leader's clock (worker/leader-clocks.ts). It
- * is never due, so a worker of an older version never runs it.
+ * is never due.
  */
 export const CLOCK_PROBE = newJob('clock-probe', null, Number.MAX_SAFE_INTEGER)
 
@@ -241,7 +245,7 @@ export function withLeaderEpoch(record: ConsumedRecord, leaderEpoch: number): Fe
 /**
  * A restored cluster keeps its topics' ids, and uses the offsets of lost records again. The epoch
  * tells those records apart. So does the timestamp where two restores get the same epoch, because
- * that of their point is ahead of the clock. Both forms pass {@link isGeneratedId} in older versions.
+ * that of their point is ahead of the clock.
  */
 function generatedId(
   { offset, timestampMs, leaderEpoch = 0 }: DecodedRecord,

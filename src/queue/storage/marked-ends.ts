@@ -4,7 +4,7 @@ import { askLeaders, checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { END, offsetsOnNode } from '../../client/offsets/index.ts'
 import { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from '../../protocol/index.ts'
-import type { Mark } from '../state/emptying.ts'
+import type { Mark } from '../state/stored.ts'
 import type { Backlog } from './backlog.ts'
 
 export interface MarkedBacklog extends Backlog {

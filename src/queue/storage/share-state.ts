@@ -21,15 +21,15 @@ const AVAILABLE = 0
 const deniedClients = new WeakSet<ClusterClient>()
 
 /**
- * The offset after the last finished record; 0 if ACLs deny the request. Throws the client's
+ * The offset after the last finished record; null if ACLs deny the request. Throws the client's
  * errors.
  */
 export async function fetchFinishedEndOffset(
   client: ClusterClient,
   groupId: string,
   partition: TopicPartition,
-): Promise<number> {
-  if (deniedClients.has(client)) return 0
+): Promise<number | null> {
+  if (deniedClients.has(client)) return null
   try {
     return await retry(client, () => readFinishedEnd(client, groupId, partition))
   } catch (error) {
@@ -37,7 +37,7 @@ export async function fetchFinishedEndOffset(
       error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
     if (!isDenied) throw error
     deniedClients.add(client)
-    return 0
+    return null
   }
 }
 

@@ -3,7 +3,7 @@ import type { Clock } from '../../io/index.ts'
 import type { Codec, Handler, Job } from '../api.ts'
 import { FinalError, QueueError } from '../errors.ts'
 import type { QueueErrorCode } from '../errors.ts'
-import { warningOfForeignFields } from '../other-libraries.ts'
+import { refusalOfForeignFields } from '../other-libraries.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import type { Delivery } from './leader-session.ts'
 
@@ -127,4 +127,4 @@ class RunningJob<T> implements Job<T> {
   }
 }
 
-Object.setPrototypeOf(RunningJob.prototype, warningOfForeignFields())
+Object.setPrototypeOf(RunningJob.prototype, refusalOfForeignFields())

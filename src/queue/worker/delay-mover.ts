@@ -389,7 +389,7 @@ function delayedJobsOf(
     const { offset, timestampMs } = record
     const job = decodeJob(record, partitionName(source))
     if (isClockProbe(job)) return { job, offset, leaderEpoch, exitTimeMs: -Infinity }
-    // Older versions of this library write no `wait` header.
+    // Highwater 0.2 stored no `wait` header.
     const waitMs = waitMsOf(record)
     const writtenMs = waitMs === null ? timestampMs : job.dueMs - waitMs
     // Clamp a timestamp in the future, which would block the jobs behind this one.

@@ -47,6 +47,9 @@ const RENEWAL_FRACTION = 1 / 3
  */
 const LATE_RENEWAL_MS = 2_000
 
+/** How many jobs that `cancelAll` has cancelled one fetch may acquire. */
+const CANCELLED_AT_ONCE = 500
+
 /** These errors mean that the leader has dropped all locks of the partition. */
 const LOCKS_LOST_ERRORS = new Set<number>([
   errorCodes.NOT_LEADER_OR_FOLLOWER,
@@ -63,6 +66,8 @@ export interface Delivery {
   readonly decodeError: Error | null
   /** 1 at the first delivery, more if a member acquired it before and did not accept it. */
   readonly deliveryCount: number
+  /** It was fetched without a free slot, among cancelled jobs, and must not run. */
+  isSurplus: boolean
   /**
    * True if the acquisition lock has expired, or may have. The broker will then redeliver the
    * record.
@@ -93,6 +98,8 @@ export interface WorkerShareSessionOptions {
    * changed.
    */
   readonly onPartitionFailed: (error: Error) => void
+  /** How many of the records right after this one `cancelAll` has cancelled. */
+  readonly countCancelledAfter: (delivery: Delivery) => number
   /** Called when Highwater says that it has passed over deleted records. */
   readonly onRecordsDeleted: (partition: AssignedPartition, details: string) => void
 }
@@ -114,6 +121,8 @@ export class WorkerShareSession implements JobFetcher {
   #connection: NodeConnection | null = null
   #assigned: readonly AssignedPartition[] = []
   #lastFetchHadJobs = false
+  /** How many records the next fetch is expected to drop. */
+  #cancelledAhead = 0
   /** Resolves with whether the request that carries the entries of `done` has succeeded. */
   #nextAckResult = Promise.withResolvers<boolean>()
   /** A lower bound for when the locks of the running jobs were acquired or last renewed. */
@@ -229,12 +238,16 @@ export class WorkerShareSession implements JobFetcher {
     if (waitMs > LONG_WAIT_MS) this.#longPollingSession = session
     let deliveries: readonly Delivery[] = []
     try {
-      const fetched = await session.fetch(this.#assigned, count, waitMs, acknowledgements)
+      const countMax = Math.max(count, Math.min(this.#cancelledAhead, CANCELLED_AT_ONCE))
+      const fetched = await session.fetch(this.#assigned, countMax, waitMs, acknowledgements)
       this.#longPollingSession = null
       resolveAcks(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
       for (const partition of fetched) this.#checkFetched(partition)
       const hadRunningJobs = this.#hasRunningJobs
       deliveries = fetched.flatMap((partition) => this.#addDeliveries(session, partition))
+      if (countMax > count) for (const it of deliveries.slice(count)) it.isSurplus = true
+      const last = deliveries.at(-1)
+      this.#cancelledAhead = last === undefined ? 0 : this.#options.countCancelledAfter(last)
       this.#lastFetchHadJobs = deliveries.length > 0
       if (!this.#lastFetchHadJobs) {
         this.#lastEmptyFetchMs = client.nowMs()
@@ -419,6 +432,7 @@ export class WorkerShareSession implements JobFetcher {
         record,
         decodeError: unreadable,
         deliveryCount,
+        isSurplus: false,
         isLockLost: false,
         onLockLost: null,
         accept,

@@ -10,7 +10,7 @@ import { findLeaderships, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { OWN_MEMBER_ID_PREFIX } from '../state/members.ts'
+import { MEMBER_ID_PREFIX } from '../state/members.ts'
 import type { CopiedRanges } from './copied-ranges.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
@@ -22,7 +22,7 @@ const UNASSIGNED_MS = 30_000
 
 interface SubscriptionCallbacks extends Pick<
   WorkerShareSessionOptions,
-  'slots' | 'receive' | 'onBlockedByLongJob' | 'onRecordsDeleted'
+  'slots' | 'receive' | 'onBlockedByLongJob' | 'countCancelledAfter' | 'onRecordsDeleted'
 > {
   /**
    * Called when the member has no partitions or a session has failed. Either may mean that the
@@ -66,7 +66,7 @@ export class Subscription {
     const options = {
       groupId: layout.name,
       topics: [topic],
-      memberIdPrefix: OWN_MEMBER_ID_PREFIX,
+      memberIdPrefix: MEMBER_ID_PREFIX,
       heartbeatIntervalMsMin,
       warn: () => {},
     }

@@ -16,7 +16,7 @@ const TOPIC_MISSING_MS_MAX = 1_000
 
 export class WritabilityMonitor {
   readonly #context: WorkerContext
-  readonly #setup: () => SetupOptions
+  readonly #setup: SetupOptions
   readonly #onChange: () => void
   readonly #checkRetries: RetryTracker
   readonly #writeRetries: RetryTracker
@@ -27,7 +27,7 @@ export class WritabilityMonitor {
   #slowWriteCount = 0
 
   /** @param onChange called when {@link isWritable} may have changed */
-  constructor(context: WorkerContext, setup: () => SetupOptions, onChange: () => void) {
+  constructor(context: WorkerContext, setup: SetupOptions, onChange: () => void) {
     const { name } = context.store.layout
     this.#context = context
     this.#setup = setup
@@ -115,7 +115,7 @@ export class WritabilityMonitor {
       if (!isTopicMissing(error) || stopping.aborted) throw error
       this.#missingSinceMs ??= client.nowMs()
       if (client.nowMs() - this.#missingSinceMs < TOPIC_MISSING_MS_MAX) throw error
-      await setUpQueue(client, layout, this.#setup())
+      await setUpQueue(client, layout, this.#setup)
     }
     this.#missingSinceMs = null
   }

@@ -152,7 +152,6 @@ async function expectShopToWork(cluster: Cluster, { erases }: { erases: boolean 
     }
     expect(queues).toMatchObject([{ waiting: 0, delayed: count - 1, dead: 0 }])
   })
-  // A queue in the old format knows no job's state.
   const [id] = /(?<="key":")accepted-[^"]+/.exec(shop.stdout) ?? []
   expect(await command(cluster, `queue job mails ${id} --format json`)).toMatch(/"state": ?"done"/)
   if (erases) await ask('/admin/erase', {})

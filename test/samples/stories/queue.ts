@@ -117,7 +117,6 @@ async function ask(scene: Scene, brokers: string, name: Name): Promise<object> {
   const queue = await open(scene, brokers, name, errors)
   try {
     const found = await look(queue, scene.format)
-    if (name === 'snapshotted' && 'upgrade' in queue) await queue.upgrade()
     return { ...found, ran: await runAll(queue, scene.format), errors }
   } finally {
     await queue.close()

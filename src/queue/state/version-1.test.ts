@@ -1,17 +1,14 @@
 import { expect, it } from 'vitest'
-import { DEDUP_KEYS_MAX, SCHEDULES_MAX } from '../state/machine.ts'
-import type { JobRef, QueueState } from '../state/machine.ts'
-import { OLD_RULES } from './rules.ts'
-import type { CommandFields, CommandType } from './rules.ts'
+import { DEDUP_KEYS_MAX, SCHEDULES_MAX } from './machine.ts'
+import type { JobRef } from './machine.ts'
+import type { CommandType } from './row-machine.ts'
+import type { RowState } from './rows.ts'
+import { VERSION_1 } from './version-1.ts'
 
-const { apply, initial: initialState, stateFormat: SNAPSHOT_FORMAT } = OLD_RULES
+const { apply, initial: initialState, stateFormat } = VERSION_1
 const DAY_MS = 86_400_000
 
-function commit<Type extends CommandType>(
-  state: QueueState,
-  type: Type,
-  fields: CommandFields<Type>,
-) {
+function commit(state: RowState, type: CommandType, fields: object) {
   return apply(state, { type, ...fields }, 0)
 }
 
@@ -19,8 +16,8 @@ function jobWith(id: string, token: number, fromMs = 0): JobRef {
   return { id, dueMs: 0, claim: { key: id, token, fromMs, untilMs: fromMs + DAY_MS } }
 }
 
-function take(state: QueueState, nowMs: number, ...jobs: JobRef[]): unknown {
-  return commit(state, 'take', { jobs, ends: [], nowMs })
+function take(state: RowState, nowMs: number, ...jobs: JobRef[]): unknown {
+  return commit(state, 'start', { jobs, positions: [], nowMs })
 }
 
 it('a job id stops deduplicating a day after its job has started, and never while the job waits', () => {
@@ -28,11 +25,11 @@ it('a job id stops deduplicating a day after its job has started, and never whil
   commit(state, 'claim', { jobs: [jobWith('started', 1), jobWith('waits', 1)] })
   take(state, 0, jobWith('started', 1))
   take(state, 9 * DAY_MS)
-  expect([...state.winners.keys()]).toEqual(['waits'])
+  expect([...state.dedupEntries.keys()]).toEqual(['waits'])
   // The writer of this duplicate has crashed before it could record its claim.
   expect(take(state, 9 * DAY_MS, jobWith('waits', 2), jobWith('waits', 1))).toEqual(['drop', 'run'])
   take(state, 11 * DAY_MS)
-  expect([state.winners.size, state.discards.size]).toEqual([0, 0])
+  expect([state.dedupEntries.size, state.discards.size]).toEqual([0, 0])
 })
 
 it('a job is still retried after its id was reused by a later job', () => {
@@ -61,19 +58,12 @@ it('a snapshot of the shared state decodes to the same state', () => {
   const state = initialState()
   const jobs = Array.from({ length: 2_500 }, (_, index) => jobWith(`ü\n${index % 2_000}`, index))
   commit(state, 'claim', { jobs })
-  commit(state, 'enrol', { members: ['m'], ends: [['t-0', 7]] })
+  commit(state, 'register', { members: ['m'], positions: [['t-0', 7]] })
   commit(state, 'setPaused', { isPaused: true })
-  commit(state, 'lockLetters', { owner: 'me', version: null })
+  commit(state, 'lockDeadLetters', { owner: 'me', version: null })
   const timing = { cron: null, timeZone: null, everyMs: 1_000 }
   commit(state, 'setSchedule', { name: '__proto__', timing, value: 'e30=', nextDueMs: 1 })
-  expect(SNAPSHOT_FORMAT.decode(SNAPSHOT_FORMAT.encode(state))).toStrictEqual(state)
-})
-
-it('a snapshot has only the fields that Highwater 0.3 knows', () => {
-  const state = SNAPSHOT_FORMAT.decode(SNAPSHOT_FORMAT.encode(initialState()))
-  expect(SNAPSHOT_FORMAT.encode(state).toString()).toBe(
-    '{"members":[],"asksForAll":false,"isPaused":false,"schedulesVersion":-1,"letterLock":null,"sweptMs":0,"overflowCount":0}\n',
-  )
+  expect(stateFormat.decode(Buffer.concat(stateFormat.encode(state)))).toStrictEqual(state)
 })
 
 it('the shared state evicts the oldest job ids when there are too many', { tags: 'ci' }, () => {
@@ -81,8 +71,11 @@ it('the shared state evicts the oldest job ids when there are too many', { tags:
   for (let index = 0; index <= DEDUP_KEYS_MAX; index++) {
     commit(state, 'claim', { jobs: [jobWith(String(index), 1)] })
   }
-  expect(state.winners.size + state.overflowCount).toBe(DEDUP_KEYS_MAX + 1)
-  expect([state.winners.has('0'), state.winners.has(String(DEDUP_KEYS_MAX))]).toEqual([false, true])
+  expect(state.dedupEntries.size + state.evictedCount).toBe(DEDUP_KEYS_MAX + 1)
+  expect([state.dedupEntries.has('0'), state.dedupEntries.has(String(DEDUP_KEYS_MAX))]).toEqual([
+    false,
+    true,
+  ])
 })
 
 it('with too many entries, those of dropped jobs go first, and a cancelled job that waits stays', () => {
@@ -126,12 +119,12 @@ it('the due time of a cancelled job stays taken, unlike an own id', () => {
 
 it('only its owner renews or frees the lock of the dead letters', () => {
   const state = initialState()
-  const lock = (owner: string) => commit(state, 'lockLetters', { owner, version: null })
-  const renew = (owner: string) => commit(state, 'renewLetterLock', { owner })
+  const lock = (owner: string) => commit(state, 'lockDeadLetters', { owner, version: null })
+  const renew = (owner: string) => commit(state, 'renewDeadLetterLock', { owner })
   expect([lock('a'), renew('b'), renew('a')]).toEqual([true, false, true])
-  commit(state, 'unlockLetters', { owner: 'b' })
+  commit(state, 'unlockDeadLetters', { owner: 'b' })
   expect(lock('b')).toBe(false)
-  commit(state, 'unlockLetters', { owner: 'a' })
+  commit(state, 'unlockDeadLetters', { owner: 'a' })
   expect([renew('a'), lock('b')]).toEqual([false, true])
 })
 
@@ -141,7 +134,7 @@ it('a late worker does not advance a schedule that has moved on, or has a new ti
   commit(state, 'setSchedule', { name: 's', timing, value: '', nextDueMs: 1_000 })
   const pass = (timingVersion: number, dueMs: number) => {
     const [job, nextDueMs] = [jobWith(`s@${dueMs}`, 1), dueMs + 1_000]
-    commit(state, 'passDueTime', { name: 's', timingVersion, job, dueMs, nextDueMs })
+    commit(state, 'advanceSchedule', { name: 's', timingVersion, job, dueMs, nextDueMs })
     return state.schedules.get('s')?.nextDueMs
   }
   expect([pass(-1, 1_000), pass(0, 1_000), pass(0, 2_000), pass(0, 1_000)]).toEqual([
@@ -157,7 +150,7 @@ it('schedules and members are bounded, and an unknown command stops the state', 
   for (let index = 1; index < SCHEDULES_MAX; index++) set(String(index))
   expect([set('last'), set('one more'), set('1')]).toEqual([true, false, true])
   const members = Array.from({ length: 2_001 }, (_, index) => String(index))
-  commit(state, 'enrol', { members, ends: [] })
+  commit(state, 'register', { members, positions: [] })
   expect([...state.members]).toEqual(members.slice(1))
-  expect(() => apply(state, { type: 'toString' }, 0)).toThrow('needs a later version')
+  expect(() => apply(state, { type: 'record' }, 0)).toThrow('version 1 has no command')
 })

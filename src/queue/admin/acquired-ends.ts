@@ -1,0 +1,59 @@
+/**
+ * Until its first pause or cancellation, a queue's workers start a job without a claim, and tell nobody.
+ * Before `cancel` may take a record for waiting, the shared state must include those starts too.
+ * That is established once for each partition.
+ */
+import { findGroup } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { REFRESH_INTERVAL_MS } from '../state/members.ts'
+import type { SharedState } from '../state/shared-state.ts'
+import { positionOf } from '../state/stored.ts'
+import { findBacklogs } from '../storage/backlog.ts'
+import type { StoredJob } from '../storage/backlog.ts'
+
+/** A worker that has lost its coordinator is no member, but registers when it next reads the state. */
+const REGISTRATION_MS = REFRESH_INTERVAL_MS + 1_000
+const TIMEOUT_MS = 20_000
+const POLL_MS = 250
+
+/**
+ * Returns the copies in those partitions for which that has failed. Call it when the group's members
+ * have registered. Throws QueueError and the client's errors.
+ *
+ * @param checkingSinceMs a time at which the state had `checksAllJobs`
+ */
+export async function proveAcquiredEnds(
+  client: ClusterClient,
+  shared: SharedState,
+  copies: readonly StoredJob[],
+  checkingSinceMs: number,
+): Promise<StoredJob[]> {
+  const { layout } = shared
+  const unproven = (): StoredJob[] =>
+    copies.filter(
+      ({ partitionLabel }) =>
+        !partitionLabel.startsWith(`${layout.delayed}-`) &&
+        !shared.loaded.positions.isAllAcquiredKnown(partitionLabel),
+    )
+  if (unproven().length === 0) return []
+  if ((await findGroup(client, layout.name)) !== null)
+    await client.sleep(Math.max(0, checkingSinceMs + REGISTRATION_MS - client.nowMs()))
+  const firstEnds = new Map<string, number>()
+  for (const deadlineMs = client.nowMs() + TIMEOUT_MS; ; await client.sleep(POLL_MS)) {
+    const backlogs = await findBacklogs(client, layout, 'waiting', true)
+    await shared.refresh()
+    const proven = backlogs.filter(({ partitionLabel: partition, isEstimate }) => {
+      const end = shared.loaded.positions.acquiredEnd(partition)
+      if (!firstEnds.has(partition)) firstEnds.set(partition, end)
+      // Records are delivered in order, so a new delivery lies beyond those of workers that have gone.
+      return !isEstimate || end > (firstEnds.get(partition) ?? end)
+    })
+    const positions = proven.flatMap(({ partitionLabel: partition, from, unfinishedFrom }) => [
+      ...(from > unfinishedFrom ? [positionOf.acquired(partition, from)] : []),
+      positionOf.allAcquiredKnown(partition),
+    ])
+    if (!positions.every((it) => shared.loaded.positions.hasReached(it)))
+      await shared.advance(positions)
+    if (unproven().length === 0 || client.nowMs() >= deadlineMs) return unproven()
+  }
+}
