@@ -1,102 +1,214 @@
-/** The queue, the node and the test cluster refuse an unknown option, and their own tests show it. */
+/**
+ * Each call of each library refuses an option that it does not know. The calls come from the
+ * generated reference, so a new one is tried too, or fails here until it has a target.
+ */
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import * as backups from '../../src/archive/embedded/index.ts'
-import { openLog, openStateMachine } from '../../src/embedded/index.ts'
-import { LIST, LogWorld } from '../../src/replicated/log-world.fixture.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+import * as embedded from '../../src/embedded/index.ts'
+import * as nodes from '../../src/node/embedded/index.ts'
+import * as queues from '../../src/queue/package/index.ts'
+import * as replicated from '../../src/replicated/package/index.ts'
+import * as testing from '../../src/testing/index.ts'
+import { projectRoot, temporaryFolder } from '../harness/processes.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
 
-/** By method: the arguments, of which the last has options that the method knows. */
-type Calls = Record<string, [...unknown[], object]>
+/** By the name of a type or a function: the objects that have its calls. */
+type Targets = Record<string, object[]>
+/** By the name of a call: its arguments, of which `TYPO` or a spread of it is the options. */
+type Arguments = Record<string, unknown[]>
 
-const { signal } = new AbortController()
-const SNAPSHOT = { offset: 1, data: Buffer.from('{"items":[]}') }
-const READS: Calls = {
-  read: [0, { maxBytes: 100 }],
-  iterate: [0, { maxBytes: 100, offsetEnd: 1 }],
-  tail: [0, { maxBytes: 100, signal }],
+const TYPO = { typo: 1 }
+const RULES = { initial: () => ({}), apply() {} }
+const STORE = { tables: ['rows'], outboxes: { mails: { handle() {} } } }
+const LOG_ARGUMENTS: Arguments = {
+  commit: ['a', TYPO],
+  commitAll: [['a'], TYPO],
+  read: [0, TYPO],
+  iterate: [0, TYPO],
+  tail: [0, TYPO],
+  truncateBefore: [0, TYPO],
+  saveSnapshot: [{ offset: 0, data: Buffer.of() }, TYPO],
+  waitFor: [() => true, TYPO],
+  openReader: ['other', TYPO],
+  transact: [() => {}, TYPO],
+  subscribe: ['other', () => {}, TYPO],
+  removeSubscriber: ['other', TYPO],
+  list: ['rows', TYPO],
+  count: ['rows', TYPO],
+  send: ['mails', 1, TYPO],
 }
-const MACHINE_READS: Calls = { sync: [{ signal }], waitFor: [() => true, { signal }] }
-const MACHINE_CALLS: Calls = {
-  commit: ['a', { signal }],
-  ...MACHINE_READS,
-  snapshot: [{ signal }],
-  upgrade: [{ signal }],
+
+/** The calls of a page that have the parameter `options`, as pairs of their heading and name. */
+function callsIn(page: string): string[][] {
+  const text = readFileSync(join(projectRoot, 'docs/reference', page), 'utf8')
+  return text.split(/^### /m).flatMap((section) => {
+    const calls = section.matchAll(/^(?:- `|function | {2})(\w+)(?:<[^(]*?>)?\(([^`]*?)\):/gm)
+    return [...calls]
+      .filter(([, , parameters = '']) => /\boptions\??:/.test(parameters))
+      .map(([, name = '']) => [section.slice(0, section.indexOf('\n')), name])
+  })
 }
 
-async function expectRefusals(target: object, calls: Calls) {
-  for (const [method, given] of Object.entries(calls)) {
-    const call = async (options: object) => {
-      const result = await Reflect.get(target, method).call(target, ...given.slice(0, -1), options)
-      await result?.next?.()
-      await result?.return?.(undefined)
+async function expectRefusals(calls: string[][], targets: Targets, given: Arguments) {
+  expect(calls).not.toEqual([])
+  const misses: string[] = []
+  for (const [type = '', name = ''] of calls) {
+    if (targets[type] === undefined) misses.push(`${type} has no target`)
+    for (const target of targets[type] ?? []) {
+      const call = async (): Promise<string> => {
+        const result: unknown = await Reflect.apply(
+          Reflect.get(target, name) as () => unknown,
+          target,
+          given[name] ?? [TYPO],
+        )
+        await (result as Partial<AsyncGenerator> | undefined)?.next?.()
+        return 'accepted'
+      }
+      const outcome = await call().catch(String)
+      if (!outcome.includes("no option 'typo'")) misses.push(`${type}.${name}: ${outcome}`)
     }
-    await expect(call({ ...(given.at(-1) as object), typo: 1 }), method).rejects.toMatchObject({
-      code: 'INVALID',
-      message: expect.stringContaining("no option 'typo'"),
-    })
-    await call({ ...(given.at(-1) as object), unset: undefined })
   }
+  expect(misses).toEqual([])
 }
 
-test('each call of the embedded log and its backup refuses an unknown option', async () => {
-  const root = temporaryFolder('options')
-  const machine = await openStateMachine(join(root, 'machine'), { ...LIST })
-  await expectRefusals(machine, MACHINE_CALLS)
-  const report = await openStateMachine(machine.log.path, { ...LIST, readOnly: true })
-  await expectRefusals(report, MACHINE_READS)
-  await machine.close()
+function closedLater<T extends { close(): Promise<unknown> }>(opened: T): T {
+  onTestFinished(async () => void (await opened.close()))
+  return opened
+}
 
-  const log = await openLog(join(root, 'log'))
-  await expectRefusals(log, {
-    append: ['a', {}],
-    appendAll: [['a'], {}],
-    commit: ['a', {}],
-    commitAll: [['a'], {}],
-    ...READS,
-    saveSnapshot: [SNAPSHOT, { truncate: false }],
-    loadSnapshot: [{}],
-    truncateBefore: [0, {}],
-    erase: [{}],
-  })
-  await expectRefusals(await openLog(log.path, { readOnly: true }), {
-    ...READS,
-    sync: [{}],
-    loadSnapshot: [{}],
-  })
+/** Each call of the result goes to the view or the transaction that `lend` gives. */
+function lentBy(lend: (use: (lent: object) => void) => unknown): object {
+  const get =
+    (_: object, name: string) =>
+    (...given: unknown[]) =>
+      lend((lent) => void Reflect.apply(Reflect.get(lent, name) as () => void, lent, given))
+  return new Proxy({}, { get })
+}
 
-  const store = { url: pathToFileURL(temporaryFolder('store')).href, intervalMs: 1000 }
-  await expect(
-    backups.startBackup(log, { ...store, encryptKey: 'secret' } as never),
-  ).rejects.toThrow("Did you mean 'encryptionKey'?")
-  await expect(
-    backups.startBackup(log, { ...store, s3: { kmsKey: 'k' } as object }),
-  ).rejects.toThrow("Did you mean 'kmsKeyId'?")
-  const backup = await backups.startBackup(log, store)
-  await expectRefusals(backup, { close: [{ timeoutMs: 30_000 }] })
-  await log.close()
-  const calls: Calls = {
-    listArchives: [store],
-    listPoints: [store],
-    verifyArchive: [store],
-    restoreLog: [join(root, 'restored'), store],
+/** @param more the calls that declare no options, and to which programs pass some all the same */
+async function checkLogs(
+  page: string,
+  library: typeof embedded,
+  at: (name: string) => string,
+  common: object,
+  more: string[][],
+): Promise<void> {
+  const [writing, reading] = [common, { ...common, readOnly: true } as const]
+  const log = closedLater(await library.openLog(at('log'), writing))
+  const machine = closedLater(await library.openStateMachine(at('list'), { ...RULES, ...writing }))
+  const store = closedLater(await library.openStore(at('store'), { ...STORE, ...writing }))
+  const readable = {
+    log: closedLater(await library.openLog(at('log'), reading)),
+    machine: closedLater(await library.openStateMachine(at('list'), { ...RULES, ...reading })),
+    store: closedLater(await library.openStore(at('store'), { tables: ['rows'], ...reading })),
   }
-  await expectRefusals(backups, calls)
+  const transaction = lentBy((use) => store.transact(use))
+  const targets: Targets = {
+    openLog: [library],
+    openStateMachine: [library],
+    checkStateMachine: [library],
+    openStore: [library],
+    Log: [log],
+    ReadOnlyLog: [readable.log],
+    AnyStateMachine: [machine],
+    ReadableStateMachine: [machine, readable.machine],
+    ReadOnlyHistory: [readable.machine],
+    ChangeReader: [await machine.openReader('changes')],
+    ResultReader: [await machine.openReader('results', { results: true })],
+    AnyStore: [store],
+    ReadableStore: [store],
+    ReadOnlyStore: [readable.store],
+    TableReader: [lentBy((use) => store.read(use)), transaction],
+    Transaction: [transaction],
+  }
+  const options = { ...common, ...TYPO }
+  await expectRefusals([...callsIn(page), ...more, ['ReadOnlyStore', 'sync']], targets, {
+    ...LOG_ARGUMENTS,
+    append: ['a', TYPO],
+    appendAll: [['a'], TYPO],
+    openLog: [at('new'), options],
+    openStateMachine: [at('new'), { ...RULES, ...options }],
+    checkStateMachine: [at('list'), { ...RULES, ...options }],
+    openStore: [at('new'), { ...STORE, ...options }],
+  })
+}
+
+test('each call of the embedded log refuses an unknown option', async () => {
+  const root = temporaryFolder('options')
+  // The replicated log's calls of these names take a signal, or `ifEnd`.
+  const more = ['append', 'appendAll', 'commit', 'commitAll', 'truncateBefore', 'erase']
+    .concat('loadSnapshot')
+    .map((name) => ['Log', name])
+    .concat(['sync', 'loadSnapshot'].map((name) => ['ReadOnlyLog', name]))
+  const tuning = { timeoutMs: 5000, unset: undefined }
+  await checkLogs('log.md', embedded, (name) => join(root, name), tuning, more)
 })
 
-test(
-  'each call of the replicated log refuses an unknown option',
-  LogWorld.with(1, async (world) => {
-    await expectRefusals(await world.openLog(), {
-      commit: ['a', { signal }],
-      commitAll: [['a'], { signal }],
-      sync: [{ signal }],
-      ...READS,
-      saveSnapshot: [SNAPSHOT, { truncate: false }],
-      loadSnapshot: [{ signal }],
-      truncateBefore: [0, { signal }],
-    })
-    await expectRefusals(await world.openList({}, world.client(), 'list'), MACHINE_CALLS)
-  }),
-)
+test('each call of the backup and the embedded node refuses an unknown option', async () => {
+  const root = temporaryFolder('options')
+  const log = closedLater(await embedded.openLog(join(root, 'log')))
+  const store = { url: pathToFileURL(temporaryFolder('store')).href }
+  for (const [options, meant] of [
+    [{ encryptKey: 'secret' }, 'encryptionKey'],
+    [{ s3: { kmsKey: 'secret' } }, 'kmsKeyId'],
+  ] as const) {
+    const starting = backups.startBackup(log, { ...store, ...(options as object) })
+    await expect(starting).rejects.toThrow(`Did you mean '${meant}'?`)
+  }
+  const backup = await backups.startBackup(log, store)
+  const calls = [...callsIn('log-backup.md'), ...callsIn('node.md')]
+  const functions = Object.fromEntries(calls.map(([type]) => [type, [{ ...backups, ...nodes }]]))
+  const other = closedLater(await embedded.openLog(join(root, 'other')))
+  await expectRefusals(
+    calls,
+    { ...functions, Backup: [backup] },
+    { startBackup: [other, TYPO], restoreLog: [join(root, 'restored'), TYPO] },
+  )
+  await backup.close()
+})
+
+test('each call of the libraries for a cluster refuses an unknown option', async () => {
+  const kafka = closedLater(await startTestCluster({ brokers: 1, topics: ['orders'] }))
+  const brokers = [kafka.bootstrap]
+  const tuning = { brokers, segmentBytes: 4096, unset: undefined }
+  await checkLogs('log-replicated.md', replicated as never, (name) => name, tuning, [])
+
+  const queue = closedLater(await queues.openQueue('jobs', { brokers }))
+  await expectRefusals(
+    callsIn('queue.md'),
+    { openQueue: [queues], deleteQueue: [queues], Queue: [queue] },
+    {
+      openQueue: ['jobs', { brokers, ...TYPO }],
+      deleteQueue: ['jobs', { brokers, ...TYPO }],
+      add: [1, TYPO],
+      addIfAbsent: [1, { id: 'a', ...TYPO }],
+      result: ['a', TYPO],
+      work: [() => {}, TYPO],
+    },
+  )
+
+  const targets: Targets = {
+    startCluster: [testing],
+    simulate: [testing],
+    TestCluster: [kafka],
+    Group: [kafka.group('group')],
+    NodeDisk: [kafka.broker(1).disk],
+    Topic: [kafka.topic('orders')],
+  }
+  await expectRefusals(callsIn('testing.md'), targets, {
+    simulate: [TYPO, () => {}],
+    moveLeader: ['orders', TYPO],
+    seed: [['a'], TYPO],
+    has: [1, TYPO],
+    waitFor: [() => true, TYPO],
+  })
+})
+
+test('a call refuses what is no plain object in the place of its options', async () => {
+  const log = closedLater(await embedded.openLog(temporaryFolder('options')))
+  for (const options of [null, 5, ['a'], AbortSignal.abort(), Promise.resolve({})])
+    await expect(log.read(0, options as never)).rejects.toThrow('must be an object')
+})
