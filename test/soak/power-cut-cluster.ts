@@ -222,7 +222,7 @@ class ClusterPowerCuts implements Scene {
   /** What is committed by now is on three nodes, the same bytes on each, as soon as the followers have it. */
   async #compare(): Promise<void> {
     const dirs = this.#cluster.nodes.map(({ logDir }) => logDir)
-    const nodes = await this.#scrape()
+    const nodes = await eventually('the metrics of all nodes', () => this.#scrape())
     for (const partition of PARTITIONS) {
       const labels = { topic: TOPIC, partition: String(partition) }
       const ends = nodes.map((node) => node.value(HIGH_WATERMARK, labels))
