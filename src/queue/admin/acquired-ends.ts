@@ -16,6 +16,16 @@ const REGISTRATION_MS = REFRESH_INTERVAL_MS + 1_000
 const TIMEOUT_MS = 20_000
 const POLL_MS = 250
 
+/** The copies for which it is not established yet. No worker acquires a delayed one. */
+export function unprovenOf(shared: SharedState, copies: readonly StoredJob[]): StoredJob[] {
+  const { layout, loaded } = shared
+  return copies.filter(
+    ({ partitionLabel }) =>
+      !partitionLabel.startsWith(`${layout.delayed}-`) &&
+      !loaded.positions.isAllAcquiredKnown(partitionLabel),
+  )
+}
+
 /**
  * Returns the copies in those partitions for which that has failed. Call it when the group's members
  * have registered. Throws QueueError and the client's errors.
@@ -29,12 +39,7 @@ export async function proveAcquiredEnds(
   checkingSinceMs: number,
 ): Promise<StoredJob[]> {
   const { layout } = shared
-  const unproven = (): StoredJob[] =>
-    copies.filter(
-      ({ partitionLabel }) =>
-        !partitionLabel.startsWith(`${layout.delayed}-`) &&
-        !shared.loaded.positions.isAllAcquiredKnown(partitionLabel),
-    )
+  const unproven = () => unprovenOf(shared, copies)
   if (unproven().length === 0) return []
   if ((await findGroup(client, layout.name)) !== null)
     await client.sleep(Math.max(0, checkingSinceMs + REGISTRATION_MS - client.nowMs()))
