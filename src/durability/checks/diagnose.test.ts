@@ -221,13 +221,27 @@ describe('diagnose', () => {
     [
       'critical log-dir-failed',
       withReport({
-        logDirs: [{ path: '/d', failure: 'EIO', flushes: { count: 0, sumMs: 0, lastAtMs: null } }],
+        logDirs: [
+          {
+            path: '/d',
+            failure: 'EIO',
+            flushes: { count: 0, sumMs: 0, lastAtMs: null },
+            strays: [],
+          },
+        ],
       }),
     ],
     [
       'warning slow-flush',
       withReport({
-        logDirs: [{ path: '/d', failure: null, flushes: { count: 20, sumMs: 9000, lastAtMs: 1 } }],
+        logDirs: [
+          {
+            path: '/d',
+            failure: null,
+            flushes: { count: 20, sumMs: 9000, lastAtMs: 1 },
+            strays: [],
+          },
+        ],
       }),
     ],
     [
