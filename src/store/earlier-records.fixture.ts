@@ -24,7 +24,7 @@ export async function storeEarlierRecord(
     changeFormat: { encode: (it) => Buffer.from(JSON.stringify(it)), decode: decodeRecord },
     reusesChanges: false,
     ...(isFirst && { version: STORE_VERSIONS.first, earlierVersions: [] }),
-  } as BuiltInMachine)) as AnyStateMachine<StoreState, object>
+  })) as AnyStateMachine<StoreState, object>
   const commit = (fields: object): Promise<unknown> => {
     const { position: after, revision } = machine.state
     const race = isFirst ? {} : { serial: machine.appliedEnd, revision }

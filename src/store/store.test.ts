@@ -48,6 +48,10 @@ const NO_JSON = [
   Object.assign([], { toJSON: () => 1 }),
 ]
 
+function callUntyped(target: object, method: string, args: readonly unknown[]): unknown {
+  return Reflect.apply(Reflect.get(target, method) as () => unknown, target, args)
+}
+
 const MISTAKES: Array<(tx: Tx, store: TestStore) => unknown> = [
   (tx) => tx.get('cent' as never, 'a'),
   (tx) => tx.set('cent' as never, 'a', 1 as never),
@@ -55,9 +59,9 @@ const MISTAKES: Array<(tx: Tx, store: TestStore) => unknown> = [
   (tx) => tx.get('cents', 1 as never),
   (tx) => tx.delete('cents', undefined as never),
   (tx) => tx.set('things', 'a', undefined),
-  ...[{ ttl: 5 }, 5].map((ttl) => (tx: Tx) => Reflect.apply(tx.set, tx, ['cents', 'a', 2, ttl])),
-  (tx) => Reflect.apply(tx.get, tx, ['cents', 'a', { orElse: 0 }]),
-  (tx) => Reflect.apply(tx.delete, tx, ['cents', 'a', { ifValue: 0 }]),
+  ...[{ ttl: 5 }, 5].map((ttl) => (tx: Tx) => callUntyped(tx, 'set', ['cents', 'a', 2, ttl])),
+  (tx) => callUntyped(tx, 'get', ['cents', 'a', { orElse: 0 }]),
+  (tx) => callUntyped(tx, 'delete', ['cents', 'a', { ifValue: 0 }]),
   (tx) => tx.count('cents', { start: 'a' } as never),
   (tx) => tx.refuse({} as never),
   (_, store) => store.read(() => 1),
@@ -185,7 +189,7 @@ onBothLogs((run) => {
         () => store.erase(Object.assign({ dropAnswers: false }, unknown)),
         () => store.removeSubscriber('bank', unknown),
         () => store.subscribe('db', () => {}, unknown),
-        () => Reflect.apply(Reflect.get(store, 'read'), store, [() => 1, unknown]),
+        () => callUntyped(store, 'read', [() => 1, unknown]),
         () => open({ outboxes: { mails: unknown } }, 'other'),
       ]
       for (const call of calls)

@@ -196,7 +196,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
   }
 
   async #start(): Promise<void> {
-    const { machine, retention, settings, io } = this.#context
+    const { machine, settings, io } = this.#context
     const isNew = (): boolean => machine.state.storeId === ''
     if (isNew() && !settings.mayCreate) throw missingStore(settings.name)
     if (isNew()) {
