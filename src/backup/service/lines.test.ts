@@ -121,7 +121,11 @@ test("a lone node gets an older copy of one partition's folder, and writes past 
   rollBack()
   store.condition = 'down'
   await node.start()
-  await expect.poll(() => node.produce('t'), { interval: 0 }).toBe(1)
+  // The partition waits until somebody accepts the loss.
+  expect(await node.produce('t')).toBe('NOT_LEADER_OR_FOLLOWER')
+  await node.pass(1_000)
+  await node.electUnclean('t')
+  expect(await node.produce('t')).toBe(1)
   await write(node)
   store.condition = 'up'
   await node.pass(6_000)
