@@ -75,8 +75,8 @@ export class QueueScenario extends Scenario<Scene> {
     await this.scene.until(async () => {
       const client = this.scene.clientOn(this.inspector.process)
       try {
-        const log = await ReplicatedLog.open(client, LAYOUT.state, {})
-        await log.commit('{"type":"claim","jobs":[]}').finally(() => log.close())
+        await using log = await ReplicatedLog.open(client, LAYOUT.state, {})
+        await log.commit('{"type":"claim","jobs":[]}')
         return null
       } catch (error) {
         if (!(error instanceof LogError)) throw error

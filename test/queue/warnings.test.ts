@@ -31,7 +31,7 @@ it(
 )
 
 it(
-  'opening warns of a replicated log only if the queue may not become its reader',
+  'opening on a replicated log is refused if the queue may not become its reader',
   inWorld(async (world) => {
     const warnings = processWarnings()
     await ReplicatedLog.open(world.client(), 'shop')
@@ -43,8 +43,12 @@ it(
     )
     await ask(await world.admin(), 'CreateAcls', { creations })
     await world.sleep(100)
-    await world.open('q', { topic: 'shop' }, world.client('alice'))
-    expect(warnings).toEqual([expect.stringContaining("replicated log 'shop'")])
+    expect(
+      await failureOf(world.open('q', { topic: 'shop' }, world.client('alice'))),
+    ).toMatchObject({
+      code: 'NOT_ALLOWED',
+      message: expect.stringContaining("the log 'shop'"),
+    })
   }),
 )
 

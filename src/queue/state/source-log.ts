@@ -40,8 +40,8 @@ export class SourceLog {
   }
 
   /**
-   * Resolves with null if the topic is no log. So it does, with a warning, if the queue cannot be its
-   * reader, because older programs have no rights for that. Throws QueueError.
+   * Resolves with null if the topic is no log. So it does, with a warning, if no program could open
+   * it as one: `NAME.meta` may be an unrelated topic. Throws QueueError.
    */
   static async open(
     client: ClusterClient,
@@ -57,7 +57,7 @@ export class SourceLog {
       return source
     } catch (error) {
       if (!isLogError(error)) throw asQueueError(error, source.#action, layout)
-      if (!isOutOfReach(error)) throw source.#errorOf(error)
+      if (error.code !== 'UNSUITABLE') throw source.#errorOf(error)
       const message = `Queue '${layout.name}' cannot become a reader of the replicated log '${topic}', so snapshots can delete records before they have run, and records that no state machine has applied become jobs. ${error.message}`
       warn('TOPIC_IS_LOG', message)
       return null
