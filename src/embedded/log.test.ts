@@ -104,7 +104,7 @@ describe('append to an embedded log', () => {
   test('refuses a field that it would drop from a record, and takes a record that was read', async () => {
     await open()
     expect(() => log.append({ value: 'a', timestamp: 5 } as never)).toThrow("mean 'timestampMs'?")
-    await Promise.all(['a', 'b'].map(log.commit, log))
+    await Promise.all(['a', 'b'].map(log.commit.bind(log)))
     await log.commitAll(await log.read(0))
     expect(await values()).toEqual(['a', 'b', 'a', 'b'])
   })

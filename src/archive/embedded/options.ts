@@ -7,7 +7,6 @@ import type {
   Backup,
   BackupOptions,
   RestoreOptions,
-  StoreOptions,
   VerifyOptions,
 } from './contracts.ts'
 import { BackupError } from './errors.ts'
@@ -57,6 +56,6 @@ const KNOWN = {
 export function checkOptionsOf(call: keyof typeof KNOWN, options: object | undefined): void {
   const problem = optionsProblem(options, KNOWN[call])
   if (problem !== null) throw new BackupError('INVALID', `Cannot call ${call}: ${problem}`)
-  const ofS3 = optionsProblem((options as Partial<StoreOptions> | undefined)?.s3, S3)
+  const ofS3 = optionsProblem(Reflect.get(options ?? {}, 's3'), S3)
   if (ofS3 !== null) throw new BackupError('INVALID', `Cannot use the option s3: ${ofS3}`)
 }
