@@ -126,7 +126,7 @@ test('a mistyped API, filter or error is refused', async () => {
   const kafka = await cluster({ brokers: 1 })
   expect(() => kafka.answer('produce', {}, 'INVALID_RECORD')).toThrow("found 'produce'")
   expect(() => kafka.answer('Produce', { count: 2 } as never, 'INVALID_RECORD')).toThrow(
-    "found 'count'",
+    "no option 'count'",
   )
   expect(() => kafka.answer('Produce', {}, 'OOPS' as never)).toThrow("found 'OOPS'")
   expect(() => kafka.answer('ApiVersions', {}, 'INVALID_REQUEST')).toThrow("wanted 'Produce' or")
