@@ -6,6 +6,7 @@ import { setGroupOffsets } from '../../src/client/admin/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { highwater } from '../harness/cli.ts'
+import { eventually } from '../harness/eventually.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
@@ -57,7 +58,16 @@ it(
     rmSync(folder, { recursive: true })
     cpSync(copy, folder, { recursive: true })
     await node.start()
-    await hw(['produce', 'restored'], 'f\ng\nh\ni\n')
+    // The first use finds the loss, and the partition then waits for the operator.
+    const waiting = node.child.waitForOutput(/partition\.waiting/, 60_000)
+    const produced = hw(['produce', 'restored'], 'f\ng\nh\ni\n')
+    await waiting
+    const elect = ['topic', 'elect-leaders', 'restored:0', '--unclean', '--accept-data-loss']
+    await eventually('the election', async () => {
+      await hw(elect)
+      return node.child.stderr.includes('partition.shortened') || undefined
+    })
+    expect((await produced).code).toBe(0)
     expect((await hw(['consume', 'restored', '-G', 'ahead', '-e'])).stdout).toBe('f\ng\nh\ni\n')
   },
 )

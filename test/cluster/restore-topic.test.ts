@@ -220,10 +220,19 @@ describe('the records', () => {
     },
   )
 
-  scenario('trap: retention deletes restored records at once', 1, async (scene) => {
+  scenario('old records get one full period from the restore', 1, async (scene) => {
+    const old = batch(0, 'old', { timestampMs: 1 })
+    await scene.archive({ ...orders(old), configs: { 'retention.ms': '30000' } })
+    await scene.restore()
+    await scene.sleep(10_000)
+    expect(await boundsOf(scene, 0)).toEqual([0, 1])
+    await scene.sleep(25_000)
+    expect(await boundsOf(scene, 0)).toEqual([1, 1])
+  })
+
+  scenario('retention can be suspended', 1, async (scene) => {
     await scene.archive({ ...orders(batch(0, 'old')), configs: { 'retention.ms': '1000' } })
     await scene.interrupt(1)
-    expect(scene.warnings.at(-1)).toMatch(/retention.ms=1000 lets .* --suspend-retention/)
     await scene.sleep(3_000)
     await scene.restore({ suspendRetention: true })
     await scene.sleep(3_000)

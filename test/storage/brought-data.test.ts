@@ -69,7 +69,7 @@ describe('saved folders of partitions', () => {
     await expect.poll(() => node.child.stderr).toContain('Left alone 2 partition directories')
 
     // As docs/operations/recovery.md has it.
-    await hw(['topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=-1'])
+    await hw(['topic', 'create', 'orders', '-p', '2'])
     const straysNow = () =>
       readdirSync(logDir).filter((name) => /^orders-\d\.[0-9a-f]{32}-stray$/.test(name))
     await expect.poll(straysNow).toHaveLength(2)

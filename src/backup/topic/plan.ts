@@ -1,7 +1,6 @@
 /** What a point holds of one topic, and the topic that is made of it. Pure. */
 import { sizeOf } from '../../archive/index.ts'
 import type { ArchivedLog, Point } from '../../archive/index.ts'
-import { isoTime } from '../../base/index.ts'
 import { parseConfig, RESTORE_KEY, RESTORED_EPOCH_LEAP, topicConfig } from '../../metadata/index.ts'
 import type { MetadataImage, RestoreMark } from '../../metadata/index.ts'
 import type { Damage } from '../damage.ts'
@@ -92,23 +91,4 @@ function isKnown([key, text]: readonly [string, string]): boolean {
   const definition = topicConfig(key)
   const canApply = definition !== undefined && key !== 'remote.storage.enable'
   return canApply && parseConfig(key, definition, text).ok
-}
-
-/**
- * Null unless retention may delete restored records at once.
- *
- * @param effective the restored topic's settings, with those that it inherits
- */
-export function retentionWarning(
-  { partitions }: TopicPlan,
-  effective: ReadonlyMap<string, string | null>,
-  nowMs: number,
-): string | null {
-  const retentionMs = Number(effective.get('retention.ms') ?? -1)
-  if (retentionMs < 0 || effective.get('cleanup.policy')?.includes('delete') !== true) return null
-  const oldestMs = partitions
-    .flatMap(({ start, extents }) => extents.filter((it) => it.offsetEnd > start))
-    .reduce((min, it) => (it.oldestMs < 0 ? min : Math.min(min, it.oldestMs)), Infinity)
-  if (oldestMs >= nowMs - retentionMs) return null
-  return `Records from ${isoTime(oldestMs)} on are restored, but retention.ms=${retentionMs} lets the cluster delete those before ${isoTime(nowMs - retentionMs)} as soon as the restore ends. --suspend-retention keeps them.`
 }

@@ -36,7 +36,7 @@ import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
 import { stateTopicsOf, tellNewIds } from './hand-over-queue.ts'
 import { checkNoPartOfQueue, checkOwnerIsGone, topicsOfOwner } from './owners.ts'
-import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
+import { planTopic, pointIdOf, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
 import { namedReadersIn, planShareGroups } from './readers.ts'
 import { withRestoreRetries } from './retries.ts'
@@ -253,7 +253,7 @@ async function fill(
   await options.onStart?.(start)
   const isCompacted = target.settings.get('cleanup.policy')?.includes('compact') === true
   const warnings = [
-    ...warningsOf(client, plan, target, options),
+    ...warningsOf(plan, target),
     ...damageWarnings(damage, () => isCompacted),
     ...lostPlaces,
   ]
@@ -366,20 +366,14 @@ async function warnOfNamesake(
   )
 }
 
-function warningsOf(
-  { io }: ClusterClient,
-  plan: TopicPlan,
-  { replicationFactor, settings }: Target,
-  { suspendRetention }: Options,
-): string[] {
+function warningsOf(plan: TopicPlan, { replicationFactor }: Target): string[] {
   const warnings = [...plan.warnings]
   if (replicationFactor < plan.replicationFactor) {
     warnings.push(
       `The topic had ${plan.replicationFactor} replicas. It gets ${replicationFactor}, because the cluster has no more brokers.`,
     )
   }
-  const expiry = suspendRetention ? null : retentionWarning(plan, settings, io.clock.wallMs())
-  return expiry === null ? warnings : [...warnings, expiry]
+  return warnings
 }
 
 function alreadyExists({ topic, as: name }: Options, point: Point, target: Target): Error {

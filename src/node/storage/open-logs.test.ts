@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -113,6 +113,7 @@ test('nothing is dropped before the node knows how long it is to be kept, nor wh
     log.highWatermark = log.logEnd
   }
   await before.logs.close()
+  for (const name of TOPICS) utimesSync(`${path}/${name}-0/00000000000000000000.log`, 1, 1)
 
   const { metadata } = await open()
   // Reads the start of each first segment from disk, because asking the log would load it.
