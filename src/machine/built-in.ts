@@ -67,8 +67,6 @@ export interface VersionCode<State extends object = object, Change = unknown> {
    * object must have the same effect as the decoded one, and nobody may modify it.
    */
   readonly reusesChanges?: boolean
-  /** The header of a snapshot lists the fields of the initial state. */
-  readonly listsFields?: boolean
   /** Tells which changes count although they were written for an earlier version. */
   takesEarlierChange?(bytes: Buffer | null): boolean
 }

@@ -7,7 +7,6 @@ import type { LogErrorCode } from '../log/index.ts'
 import type { RecordDraft } from '../records/index.ts'
 import type { StreamedFormat, VersionCode, WholeFormat } from './built-in.ts'
 import { deepCopy } from './encoding/deep-copy.ts'
-import { fieldsOf } from './fingerprint.ts'
 import { changeRecordsOf } from './format.ts'
 import type { Bytes } from './log/encoding.ts'
 
@@ -48,7 +47,7 @@ export interface EncodedState {
 export class Rules {
   readonly version: number
   /** The names of the initial state's fields, as far as snapshots and fingerprints list them. */
-  readonly fields: readonly string[]
+  readonly fields: readonly string[] = []
   readonly stateBytesMax: number = STATE_BYTES_MAX
   /** See {@link VersionCode.sharesCode}. */
   readonly sharesCode: boolean
@@ -61,7 +60,6 @@ export class Rules {
 
   constructor(path: string, code: VersionCode) {
     this.version = code.version
-    this.fields = code.listsFields ? fieldsOf(code.initial()) : []
     this.sharesCode = code.sharesCode ?? false
     this.path = path
     this.recordOf = changeRecordsOf(code.version)

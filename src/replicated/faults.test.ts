@@ -175,7 +175,8 @@ test(
     const sent = (name: string) => send.mock.calls.filter(([it]) => it.name === name).length
     await Promise.all(Array.from({ length: 64 }, (_, index) => list.commit(`item ${index}`)))
     expect(sent('AppendAtEndRequest')).toBe(1)
-    await world.sleep(100)
+    // It is idle once it has left its fingerprint, and has looked for stops to clear.
+    await world.sleep(33_000)
     send.mockClear()
     await world.sleep(30_000)
     expect([sent('FetchRequest'), sent('MetadataRequest')]).toEqual([3, 0])
