@@ -1,4 +1,4 @@
-/** On a simulated volume with the limits of a cloud, beside peers and the last release. bench/README.md has the method. */
+/** On a simulated volume with the limits of a cloud, beside peers. bench/README.md has the method. */
 import { projectRoot } from '../../test/harness/processes.ts'
 import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
@@ -7,19 +7,17 @@ import { installQueuePeers } from '../queue/systems.ts'
 import { embeddedFigures, installNodeWithFdatasync, localFigures } from '../volume/embedded.ts'
 import { nodeFigures } from '../volume/node.ts'
 import { queueFigures } from '../volume/queue.ts'
-import { builtRelease, LAST_RELEASE, UNCHECKED_RELEASE } from '../volume/releases.ts'
 
 const LOADS = [
-  { name: 'local', measure: localFigures, releases: [LAST_RELEASE, UNCHECKED_RELEASE] },
-  { name: 'embedded', measure: embeddedFigures, releases: [LAST_RELEASE] },
-  { name: 'node', measure: nodeFigures, releases: [LAST_RELEASE] },
-  { name: 'queue', measure: queueFigures, releases: [LAST_RELEASE] },
+  { name: 'local', measure: localFigures },
+  { name: 'embedded', measure: embeddedFigures },
+  { name: 'node', measure: nodeFigures },
+  { name: 'queue', measure: queueFigures },
 ]
 
 export async function volumeCase(table: Table, options: BenchOptions): Promise<void> {
-  for (const { name, measure, releases } of chosen(LOADS, options.loads)) {
+  for (const { name, measure } of chosen(LOADS, options.loads)) {
     const checkouts = [{ name: 'Highwater', folder: projectRoot }]
-    if (options.peers) for (const release of releases) checkouts.push(await builtRelease(release))
     for (const folder of options.against) checkouts.push({ name: folder, folder })
     for (const [figure, values] of Object.entries(await measure(checkouts, options))) {
       const cells = Object.entries(values).map(
@@ -32,7 +30,6 @@ export async function volumeCase(table: Table, options: BenchOptions): Promise<v
 
 /** All that `--peers` needs. The case also does it by itself. */
 export async function installVolumePeers(): Promise<void> {
-  for (const release of [LAST_RELEASE, UNCHECKED_RELEASE]) await builtRelease(release)
   await installNodeWithFdatasync()
   await installQueuePeers()
 }

@@ -1,6 +1,5 @@
 /** The tables of the case `volume`. Each row is the one of three runs that has the median ratio. */
 import { table } from '../../tools/reference/markdown.ts'
-import { LAST_RELEASE, UNCHECKED_RELEASE } from '../volume/releases.ts'
 import { MEDIAN_NOTE, runsOf } from './headlines.ts'
 import { numberText, ratioText } from './numbers.ts'
 import type { Results } from './results.ts'
@@ -11,14 +10,12 @@ const SIMULATED =
 const SQLITE =
   'node:sqlite calls `fsync`, which takes several operations here. A build of SQLite that calls `fdatasync` needs one, as Highwater does.'
 const NEIGHBOUR = `The neighbour writes one record at a time to a topic of its own. Highwater's commit journal grows as the 32 writers begin. ${KAFKA} has \`flush.messages=1\`, which is not its default, and may not be fully warm.`
-const OTHER_METHOD =
-  "These rates are not comparable with those of [the embedded log](#the-embedded-log), where a log has a process of its own, warms up for 8 s, which V8 needs to optimize its flush, and takes turns of 0.2 s. Here three builds share one process and its heap, warm up for about a second, and take turns of 20 ms. The two cases also run at different times, and the disk's speed drifts. How much each cause adds was not measured."
 
 /** Empty without a result. Throws if it lacks a figure. */
 export function volumeParagraphs(results: Results): string[] {
   if (!results.has('volume')) return []
   const tableOf = (load: string, title: string, peers: readonly string[]): string => {
-    const columns = ['Highwater', LAST_RELEASE.name, ...peers]
+    const columns = ['Highwater', ...peers]
     const rows = results
       .rows('volume', { load })
       .map(({ figure }) => rowOf(results, load, String(figure), columns))
@@ -31,9 +28,6 @@ export function volumeParagraphs(results: Results): string[] {
     tableOf('node', 'one node', [KAFKA]),
     NEIGHBOUR,
     tableOf('queue', 'the job queue', QUEUES.slice(1)),
-    `On the local disk, the CPU counts. Here the ratio is to ${UNCHECKED_RELEASE.name}, which did not check that it still held its lock. All three take turns in one process.`,
-    tableOf('local', 'embedded, on the local disk', [UNCHECKED_RELEASE.name]),
-    OTHER_METHOD,
   ]
   results.check()
   return paragraphs
@@ -42,7 +36,7 @@ export function volumeParagraphs(results: Results): string[] {
 function rowOf(results: Results, load: string, figure: string, columns: readonly string[]) {
   const runs = runsOf('volume').map((run) => {
     const values = columns.map((column) => results.figure(run, { load, figure }, column))
-    const [ours = NaN, , ...peers] = values
+    const [ours = NaN, ...peers] = values
     const best = figure.endsWith('/s') ? Math.max(...peers) : Math.min(...peers)
     return { values, ratio: ours / best }
   })

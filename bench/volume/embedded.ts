@@ -1,4 +1,4 @@
-/** The embedded log and its state machine: on the volume beside SQLite, and on the local disk beside earlier releases. */
+/** The embedded log and its state machine: on the volume beside SQLite, and on the local disk beside other checkouts. */
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { machine } from 'node:os'
 import { join } from 'node:path'

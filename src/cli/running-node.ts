@@ -43,7 +43,7 @@ export async function findRunningNode(data: string, timeoutMs: number): Promise<
     if (!isComing && performance.now() > guestEndMs) {
       throw refusal(
         existsSync(dir)
-          ? 'no node runs on it. Start one, or use --bootstrap for an older Highwater or Apache Kafka'
+          ? 'no node runs on it. Start one, or use --bootstrap for Apache Kafka'
           : 'there is no such directory',
       )
     }

@@ -55,7 +55,13 @@ test.for([
     { oldestWaitMs: 20_000, probeWaitMs: 20_000 },
     { ...HAS_HUNG, recentProbeMs: 5_000 },
   ],
-  ['hangs beside a peer of 0.6 that has hung', null, 1, STUCK, { ...HAS_HUNG, recentProbeMs: -1 }],
+  [
+    'hangs beside a peer without recent probes that has hung',
+    null,
+    1,
+    STUCK,
+    { ...HAS_HUNG, recentProbeMs: -1 },
+  ],
   ['works on one large flush', null, 60, { oldestWaitMs: 20_000 }, {}],
   ['never ends one operation', 'hanging', 1, { oldestWaitMs: 70_000 }, {}],
 ] as const)('a disk that %s gets the verdict %s', ([, cause, seconds, sample, peer]) => {

@@ -52,7 +52,7 @@ export interface DiskReport {
   readonly flushMs: number
   /** The longest recent wait of any operation. */
   readonly longestWaitMs: number
-  /** The longest probe of the last few seconds; -1 if they were not all probed, or from 0.6. */
+  /** The longest probe of the last few seconds; -1 if they were not all probed. */
   readonly recentProbeMs: number
   /** It hangs or is slow, whatever its peers do. */
   readonly isSick: boolean

@@ -56,8 +56,8 @@ export const PROBE_FILE = 'highwater.probe'
 export const LOST_MARKER_FILE = 'highwater.lost'
 /**
  * In a partition's directory: lists where a segment may end before the next one begins
- * (damage/end-gaps.ts). Apache Kafka and Highwater 0.6 make such gaps without listing them. So the
- * file has a name that both remove when they open the log
+ * (damage/end-gaps.ts). Apache Kafka makes such gaps without listing them. So the
+ * file has a name that it removes when it opens the log
  * (`LogLoader.removeTempFilesAndCollectSwapFiles`).
  */
 export const END_GAPS_FILE = '00000000000000000000-highwater.gaps.deleted'

@@ -223,7 +223,7 @@ export class AppendAtEndClient {
     try {
       const connection = await this.#connections.get(key, () => this.#connectTo(leader))
       if (connection.versionOf(AppendAtEndRequest) === null) {
-        const why = `broker ${leader} is Apache Kafka or an older Highwater`
+        const why = `broker ${leader} is Apache Kafka`
         return refusal(errorCodes.UNSUPPORTED_VERSION, why)
       }
       const options = { timeoutMs: PEER_TIMEOUT_MS }

@@ -13,8 +13,8 @@ export function isBeingAdded(partition: PartitionImage, nodeId: number): boolean
 }
 
 /**
- * True if the broker has not reported a log for the added replica. Apache Kafka's controllers and
- * those of Highwater 0.5 wait for that report only from a broker with several log dirs.
+ * True if the broker has not reported a log for the added replica. Apache Kafka's controllers
+ * wait for that report only from a broker with several log dirs.
  */
 export function awaitsNewLog(partition: PartitionImage, nodeId: number): boolean {
   const directory = partition.directories[partition.replicas.indexOf(nodeId)]

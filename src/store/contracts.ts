@@ -217,7 +217,7 @@ export type RowWrite<Tables> = {
   }
 }[keyof Tables & string]
 
-/** An event that Highwater 0.7 or earlier has stored for `tx.emit`. */
+/** An event in a stored transaction. No call writes new ones. */
 export interface EmittedEvent<Event> {
   /**
    * 32 hexadecimal digits, the same in each delivery. If the transaction has an `id`, they are also the

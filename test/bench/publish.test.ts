@@ -139,7 +139,7 @@ function callsRows(ours: number, tuned = 200, warm = 'yes (0.02)'): Row[] {
 }
 
 function volumeRows(Highwater: number, kafka = 50): Row[] {
-  const ours = { Highwater, 'version 0.6': 90 }
+  const ours = { Highwater }
   return [
     {
       load: 'embedded',
@@ -243,8 +243,8 @@ test('a row of the volume is the median run, held against the better peer', () =
     'volume.2': volumeRows(100),
     'volume.3': volumeRows(150),
   })
-  expect(page).toContain('| commits/s | 150 | 90 | 40 | 200 | 0.75 (0.50 to 1.50) |')
-  expect(page).toContain('| p99, ms | 150 | 90 | 50 | 400 | 3.00 (2.00 to 6.00) |')
+  expect(page).toContain('| commits/s | 150 | 40 | 200 | 0.75 (0.50 to 1.50) |')
+  expect(page).toContain('| p99, ms | 150 | 50 | 400 | 3.00 (2.00 to 6.00) |')
 })
 
 test("the README wins with more records and loses with more time, and has the volume's figures if the peer is unsteady", () => {

@@ -195,7 +195,7 @@ test('other settings and versions are named without their values, and apply afte
   expect((await client.metadata(['notes'])).topics[0]?.partitions).toHaveLength(3)
 })
 
-test('a start waits for a holder that tells no address, as an older Highwater, and can be given up', async () => {
+test('a start waits for a holder that tells no address, as Apache Kafka, and can be given up', async () => {
   const release = lockFile(join(data, '.lock'))
   onTestFinished(release)
   const giveUp = new AbortController()

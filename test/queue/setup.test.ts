@@ -417,7 +417,9 @@ describe('openQueue on a real node', () => {
   it('refuses bad arguments of its calls', async () => {
     const queue = await open('PLAINTEXT', {})
     const loose = (value: unknown) => value as never
-    expect(() => queue.work(() => {}, loose({ concurency: 2 }))).toThrow(/Did you mean 'concurrency'/)
+    expect(() => queue.work(() => {}, loose({ concurency: 2 }))).toThrow(
+      /Did you mean 'concurrency'/,
+    )
     expect(() => queue.work(loose({ concurrency: 2 }))).toThrow(/the handler must be a function/)
     const failures = [
       open('PLAINTEXT', {}, 'no spaces'),

@@ -21,14 +21,13 @@ import {
   VERSION_STORIES,
 } from '../../src/replicated/versions-suite.fixture.ts'
 import type { Place } from '../../src/replicated/versions-suite.fixture.ts'
-import { installCommit } from '../deploy/earlier-version.ts'
+import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
 import { highwater } from '../harness/cli.ts'
 import { required } from '../harness/install.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { sharedBroker } from './scene.fixture.ts'
 
 const ENTRIES = { embedded: 'embedded/index.ts', replicated: 'replicated/package/index.ts' }
-const LAST_RELEASE = '8826f7e5'
 
 interface Library {
   openStateMachine(name: string, options: object): ReturnType<Place['open']>

@@ -306,7 +306,7 @@ test(
     expect(await call({ ...reader, port }, path, record('topic'))).toMatch(/^200/)
     expect(await call({ ...reader, port }, path, record('hidden'))).toMatch(/^400/)
     expect(await view({ ...reader, port }, 'topics')).toMatch(/"records":1,.*"total":1/)
-    // Its public listener knows no console users, like an earlier version. The node's rights must not stand in.
+    // Its public listener knows no console users. The node's rights must not stand in.
     const refused = await connect('admin', node.port('IN'), 'User:reader')
     await expect(ask(refused, 'Metadata')).rejects.toThrow('cannot act for a user of this console')
   },

@@ -4,7 +4,7 @@ import { hasOneNode } from '../needs.ts'
 export const abortsFromTheIndex: Exhibit = {
   name: 'aborts-from-the-index',
   title: 'Readers get their aborted transactions from index files, which may be missing or old',
-  source: 'Highwater 0.6',
+  source: 'Highwater',
   profile: 'transactions',
   needs: (run) =>
     hasOneNode(run) && run.spoilsIndexes === true && run.faultKinds.includes('cleanRestart'),

@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const copyKeepsOldAddresses: Exhibit = {
   name: 'copy-keeps-old-addresses',
   title: 'A copy of a cluster sends its followers and clients to the brokers of the original',
-  source: 'Highwater 0.3',
+  source: 'Highwater',
   profile: 'join',
   needs: ({ accidents }) => accidents[0] === 'cloned clusters',
   complaint: /^old address:/,

@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const deletedJobsTakenForAGap: Exhibit = {
   name: 'deleted-jobs-taken-for-a-gap',
   title: 'The backup reports a gap for the finished jobs that a worker has deleted',
-  source: 'Highwater 0.2',
+  source: 'Highwater',
   profile: 'queue',
   needs: ({ nodes, queue }) => nodes.length === 1 && queue.hasBackup && queue.restarts > 0,
   complaint: /^false alarm:/,

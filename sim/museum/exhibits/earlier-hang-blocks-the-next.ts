@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const earlierHangBlocksTheNext: Exhibit = {
   name: 'earlier-hang-blocks-the-next',
   title: 'A disk that has hung lately is no better than one that hangs now, so nobody steps aside',
-  source: 'Highwater 0.6',
+  source: 'Highwater',
   profile: 'sick',
   needs: ({ plan }) => plan?.story === 'a hang, and then another',
   complaint: /^no writes:/,

@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const oldOnlyVoterLeads: Exhibit = {
   name: 'old-only-voter-leads',
   title: 'A disk from before the growth leads as the only voter, whatever the others know',
-  source: 'Highwater 0.3',
+  source: 'Highwater',
   profile: 'join',
   needs: ({ accidents }) => accidents[0] === 'rollbacks to one voter',
   complaint: /^(copy serves|stale read|disagreement):/,

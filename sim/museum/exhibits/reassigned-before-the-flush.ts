@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const reassignedBeforeTheFlush: Exhibit = {
   name: 'reassigned-before-the-flush',
   title: 'A reassignment removes the old replicas while the new ones have only the page cache',
-  source: 'Highwater 0.4',
+  source: 'Highwater',
   profile: 'cluster',
   needs: ({ aimsCuts, racks }) => aimsCuts === true && racks === 'own',
   complaint: /^(was on disk|flush promised):/,

@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const retryNotFlushed: Exhibit = {
   name: 'retry-not-flushed',
   title: 'The acceptance of a job is flushed, and its copy for a retry or a delay is not',
-  source: 'Highwater 0.4',
+  source: 'Highwater',
   profile: 'queue',
   needs: ({ queue: { cuts, ownIdChance } }) =>
     cuts?.hasBacklog === true && cuts.flushesProgress && !cuts.erases && ownIdChance === 0,

@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const sickDiskKeepsLeading: Exhibit = {
   name: 'sick-disk-keeps-leading',
   title: 'A node whose disk hangs or is slow sends heartbeats, and so keeps all that it leads',
-  source: 'Highwater 0.5, hashicorp/raft#503',
+  source: 'Highwater, hashicorp/raft#503',
   profile: 'sick',
   needs: ({ plan }) => plan?.story === 'one sick disk',
   complaint: /^has not stepped aside:/,

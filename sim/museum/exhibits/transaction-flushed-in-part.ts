@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const transactionFlushedInPart: Exhibit = {
   name: 'transaction-flushed-in-part',
   title: 'The state and the offsets of a transaction are flushed, and its records are not',
-  source: 'Highwater 0.5',
+  source: 'Highwater',
   profile: 'transaction-cuts',
   needs: ({ racks, minInsyncReplicas }) => racks === 'own' && minInsyncReplicas === 2,
   complaint: /^torn transaction:/,

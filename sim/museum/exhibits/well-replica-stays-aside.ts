@@ -3,7 +3,7 @@ import type { Exhibit } from '../exhibit.ts'
 export const wellReplicaStaysAside: Exhibit = {
   name: 'well-replica-stays-aside',
   title: 'A replica whose disk has stalled stays out while only one is in sync, and that one dies',
-  source: 'Highwater 0.6',
+  source: 'Highwater',
   profile: 'sick',
   needs: ({ plan }) => plan?.story === 'stalls, and then a death',
   complaint: /^no writes:/,

@@ -123,7 +123,7 @@ function raiseOnBrokers({ running }: ClusterState, name: string, wanted: number)
     // The cluster would store the new value, but this broker would never report it.
     if (readOnlyKeys.has(name) && Number(value) < wanted) {
       refuse(
-        `node ${id} cannot change ${name} while it runs, as Apache Kafka and older versions of Highwater cannot. Set ${name}=${wanted} in its configuration, and restart it`,
+        `node ${id} cannot change ${name} while it runs, as Apache Kafka cannot. Set ${name}=${wanted} in its configuration, and restart it`,
       )
     }
     // After a lost disk, nodes rely on a second copy only where the minimum is set.

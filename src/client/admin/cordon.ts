@@ -69,7 +69,7 @@ async function lookAt(client: ClusterClient, id: number, action: string): Promis
     throw new ArgumentError(`Cannot ${action}: ${why}`)
   }
   const setting = await describeSetting(client, id)
-  // Older versions of Highwater and of Apache Kafka would store the value and ignore it.
+  // Older versions of Apache Kafka would store the value and ignore it.
   if (!setting || setting.isSensitive || reasonInDocumentation(setting.documentation)) {
     const why = 'its version cannot cordon log directories'
     throw new KafkaError(errorCodes.UNSUPPORTED_VERSION, action, why)

@@ -144,7 +144,7 @@ function harmToTopic(
     }
     case 'add partitions to':
       if (!isOfLog) return null
-      return `which would not use them, and earlier versions of Highwater could no longer open it. ${isState ? `To spread the jobs, run 'highwater topic add-partitions ${name}'` : 'To spread the load, open several logs'}`
+      return `which would not use them. ${isState ? `To spread the jobs, run 'highwater topic add-partitions ${name}'` : 'To spread the load, open several logs'}`
     case 'produce to':
       if (kind === 'log')
         return "and a foreign record can stop its state machines for good. Write with the log's commit()"

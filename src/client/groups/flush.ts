@@ -8,7 +8,7 @@ import { checkError, KafkaError, UnreachableError } from '../errors.ts'
 const TIMEOUT_MS = 10_000
 
 /**
- * Apache Kafka and Highwater before 0.6 cannot be asked. A broker that fails causes only a warning:
+ * Apache Kafka cannot be asked. A broker that fails causes only a warning:
  * the offsets have moved, and a user who repeated a shift would move them twice.
  */
 export async function flushGroup(

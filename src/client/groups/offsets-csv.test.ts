@@ -31,7 +31,7 @@ test('writes no formula, and takes such names back exactly', () => {
   expect(text).toMatch(/^"'=1\+1","'-t",0,5\n/)
   expect(text).not.toMatch(/(^|[\n,])"?[=+\-@\t\r]/)
   expect(parseOffsetsCsv(text)).toEqual(lines)
-  // Kafka's tool and version 0.1 write no apostrophe.
+  // Kafka's tool writes no apostrophe.
   expect(parseOffsetsCsv('"=1+1",-t,0,5')).toEqual(lines.slice(0, 1))
 })
 

@@ -77,7 +77,7 @@ describe('updateFeatures', () => {
     expect(response.errorMessage).toContain('Records of 4.4-IV2 would be lost')
   })
 
-  it('turns streams groups on only when no broker of Highwater 0.6 is left', () => {
+  it('turns streams groups on only when every broker supports them', () => {
     const upgrade = (...maxima: number[]) => {
       const brokers = maxima.map((maxSupportedVersion, index) => {
         const features = [{ name: 'streams.version', minSupportedVersion: 0, maxSupportedVersion }]

@@ -268,7 +268,7 @@ describe('a replay of the journal', () => {
     expect([writes.size, missingFrameCount]).toEqual([frames.length - 1, missing])
   })
 
-  test('by version 0.6 finds no predecessor named in a frame that overlaps', () => {
+  test('finds no predecessor named in a frame that overlaps', () => {
     const twin = new Twin(4)
     for (const name of ['a-0', 'b-0']) twin.write([written(name, Buffer.from('x'))], 0, false)
     expect(twin.file.readBigInt64BE(2 * PAGE_BYTES + 36)).toBe(-2n)

@@ -37,8 +37,7 @@
  * | 4 | data only: position of the bytes in the segment file |
  * | 4 | data only: byte count, followed by the bytes |
  *
- * Up to version 0.6 only one frame was in flight. Those versions take any negative previous position
- * for none, so they too replay a whole frame behind a torn one, and report nothing.
+ * The journals of Highwater 0.6 and earlier have no frames that overlap.
  */
 import {
   assert,

@@ -6,13 +6,12 @@
  *
  * An entry has only the timestamp that its producer chose, which is unreliable for expiring the
  * producer. So Highwater appends a trailer with, for each entry, the wall-clock time at which it
- * last saw the producer (int64). Apache Kafka and earlier versions of Highwater compute the CRC up
- * to the end of the file, and ignore what follows the entries.
+ * last saw the producer (int64). Apache Kafka computes the CRC up
+ * to the end of the file, and ignores what follows the entries.
  *
  * The trailer ends with the id ranges of producers that were evicted from memory before they
  * expired (evicted-producers.ts), if there are any: lowest id, highest id, offset, end offset and
- * wall-clock time (int64 each). An older Highwater that does not know these ranges ignores the
- * whole trailer of such a file.
+ * wall-clock time (int64 each).
  */
 import { crc32c, readInt64, writeInt64 } from '../../base/index.ts'
 import type { EvictedRange } from './evicted-producers.ts'

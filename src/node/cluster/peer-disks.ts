@@ -23,7 +23,7 @@ export class PeerDisks {
     this.#clock = clock
   }
 
-  /** Null without a recent answer. Apache Kafka, and Highwater before 0.6, give none. */
+  /** Null without a recent answer. Apache Kafka gives none. */
   of(nodeId: number): DirReports | null {
     const { askedMs = -Infinity, dirs = null } = this.#answers.get(nodeId) ?? {}
     return this.#clock.monotonicMs() - askedMs <= VALID_MS ? dirs : null

@@ -143,7 +143,7 @@ export class Isr {
 }
 
 /**
- * True if the controller does not support handovers: it is Apache Kafka's, or an older Highwater.
+ * True if the controller does not support handovers: it is Apache Kafka's.
  */
 export function isHandoverUnsupported({ kind }: IsrProposal, { errorCode }: IsrResponse): boolean {
   return kind === 'handover' && errorCode === errorCodes.INVALID_REQUEST

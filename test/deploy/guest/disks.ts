@@ -20,8 +20,6 @@ import { addNpm, npmSetting } from '../image/build.ts'
 
 /** Where the guest mounts its second disk. */
 export const INPUT = '/mnt/input'
-/** Version 0.4, whose unit has `Type=exec`. */
-const OLD_UNIT = '31dded0b:deploy/systemd/highwater.service'
 
 const AWS_SDK = 'deploy/image/aws-sdk'
 /** Those that the Dockerfile installs. */
@@ -125,13 +123,12 @@ function baseImage(): Promise<string> {
   })
 }
 
-/** Adds the checkout, the installed package, Node, the old unit and the image's base. */
+/** Adds the checkout, the installed package, Node and the image's base. */
 export async function addCheckout(folder: string): Promise<void> {
   await copyWorkingTree(join(folder, 'checkout'))
   const install = ['install', '--prefix', join(folder, 'installed'), '--ignore-scripts']
   await runLong('npm', [...install, '--prefer-offline', await pack()])
   cpSync(process.execPath, join(folder, 'node'))
-  write(join(folder, 'old.service'), await runLong('git', ['show', OLD_UNIT]))
   cpSync(join(await baseImage(), 'base.tar'), join(folder, 'base.tar'))
 }
 

@@ -56,12 +56,12 @@ const installPackage = once(() =>
     runuser -u highwater -- highwater --version`),
 )
 
-async function installService(properties: string, unit = UNIT): Promise<void> {
+async function installService(properties: string): Promise<void> {
   await installPackage()
   await guest.runOk(`
     install -d -o highwater -g highwater -m 750 /var/lib/highwater
     echo '${properties}' > /etc/highwater/server.properties
-    cp ${unit} /etc/systemd/system/highwater.service
+    cp ${UNIT} /etc/systemd/system/highwater.service
     systemctl daemon-reload
     sync`)
 }
@@ -156,17 +156,6 @@ http.listener=127.0.0.1:9644`)
     nc -z 127.0.0.1 9093
     curl -s 127.0.0.1:9644/health/ready`)
   assert.match(health, /needs 2 of its 3 voters/)
-})
-
-test('guest, systemd: the unit of version 0.4 still runs a node', async () => {
-  await installService(SINGLE_NODE, `${INPUT}/old.service`)
-  await guest.runOk('systemctl start highwater')
-  assert.equal(await show('Type'), 'exec')
-  await waitUntilReady()
-  const load = await Load.start(guest, SERVICE)
-  await load.check(await load.stop())
-  await guest.runOk('systemctl stop highwater')
-  assert.equal(await show('Result'), 'success')
 })
 
 test('guest, systemd: after a power cut under load the node comes back with every acknowledged record', async ({

@@ -61,7 +61,7 @@ For the [log, store or state machine](../guides/replicated-log.md) \`orders\`. E
 
 ${renderPresets(logPresets('orders'))}
 
-- **A program with \`follow\` that forgets \`readOnly\`** gets the warning \`log.not.writable\`, and stores no snapshot or fingerprint. The library sees to that, from 0.6 on, and the brokers cannot. So give the role only to those you trust.
+- **A program with \`follow\` that forgets \`readOnly\`** gets the warning \`log.not.writable\`, and stores no snapshot or fingerprint. The library sees to that, and the brokers cannot. So give the role only to those you trust.
 - **Who may not commit removes only its own readers.** \`removeReader\` and \`removeSubscriber\` reject with \`NOT_ALLOWED\`, unless that instance has opened the reader or run the subscriber. This guards against a mistake only. With \`follow\` or \`create\`, a program can open any name and move its position, \`keepChangesMs\` and \`readerLagMax\` count for the whole log, and \`highwater log remove-reader\` removes any reader.
 - **If a queue's \`topic\` is the log**, \`erase\` waits less with DESCRIBE on that queue's group.
 - [Moving a log](../guides/replicated-log.md#moving-an-embedded-log) and [restoring a log or a queue](../operations/backup.md#restore-a-log-or-a-queue) need further rights.

@@ -22,18 +22,16 @@ const CONSUMER_MEMBER = 1
 
 export const consumerGroupDescribe = routed(ConsumerGroupDescribeApi, async (groups, call) => {
   const closed = whyNotServed(groups.options.config)
+  if (closed !== null) {
+    return {
+      groups: call.groupIds.map((id) => refused(id, errorCodes.UNSUPPORTED_VERSION, closed)),
+    }
+  }
   const described = await groups.handleEach(
     call.groupIds,
     describeConsumerGroup,
     (groupIds, errorCode) => groupIds.map((groupId) => refused(groupId, errorCode, null)),
   )
-  if (closed !== null) {
-    // Apache Kafka refuses every id. But the commands of an earlier Highwater ask this of each group
-    // that is not classic, and must hear that a missing one is missing.
-    const unserved = ({ groupId }: Described) =>
-      refused(groupId, errorCodes.UNSUPPORTED_VERSION, closed)
-    return { groups: described.map((one) => (one.errorCode === 0 ? unserved(one) : one)) }
-  }
   if (!call.includeAuthorizedOperations) return { groups: described }
   const authorizedOperations = ALL_GROUP_OPERATIONS
   return {
