@@ -82,10 +82,11 @@ test(
   inWorld(async (world) => {
     const [queue, worker] = [await world.open('q'), await world.open('q')]
     const [ran, gate] = [[] as unknown[], Promise.withResolvers<void>()]
-    for (const value of ['long', 'short']) await queue.add(value)
-    worker.work(({ value }) => (ran.push(value), value === 'long' ? forEver() : gate.promise), {
-      concurrency: 2,
-    })
+    for (const value of ['long', ...Array.from({ length: 6 }, () => 'done'), 'short'])
+      await queue.add(value)
+    const handler = ({ value }: { value: unknown }) =>
+      value === 'done' || (ran.push(value), value === 'long' ? forEver() : gate.promise)
+    worker.work(handler, { concurrency: 2 })
     await world.until(() => ran.length === 2)
     await Promise.all(Array.from({ length: 2_000 }, () => queue.add('old')))
     expect(await queue.cancelAll()).toBe(2_000)

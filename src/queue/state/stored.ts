@@ -107,7 +107,7 @@ export function countedIn({ status, dueMs }: { status: string; dueMs: number }):
 }
 
 /** How far workers have acquired a partition's records: all of earlier epochs, and in this one up to `end`. */
-export interface Acquired {
+interface Acquired {
   readonly leaderEpoch: number
   readonly end: number
 }
