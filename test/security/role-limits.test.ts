@@ -125,7 +125,7 @@ function onStore(call: (wallet: Wallet) => Promise<unknown>): Attempt {
     await pay(admin, 'a')
     const settings = { ...bank.settings, subscribers: {} }
     await using wallet = await openReplicatedStore(world.client('alice'), name, settings)
-    await call(wallet as Wallet)
+    await call(wallet)
   }
 }
 

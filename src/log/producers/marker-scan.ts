@@ -134,7 +134,7 @@ export class MarkerScan extends AbortList {
         laterOffset = Math.min(laterOffset, txn.firstOffset)
         return { ...txn, lastStableOffset }
       })
-    this.aborts = this.aborts.concat(newestFirst.reverse())
+    this.aborts = this.aborts.concat(newestFirst.toReversed())
 
     for (const [producerId, marker] of markers) {
       if (!this.#firstMarkers?.has(producerId)) this.#firstMarkers?.set(producerId, marker)

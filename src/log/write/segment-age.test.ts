@@ -69,7 +69,7 @@ test(
 
 describe.each([
   ['a restart', async () => {}, '0:a=1 1:a=2'],
-  ['a roll', async (rig: Rig) => void rig.log.roll(), '0:a=1 1:a=2'],
+  ['a roll', async (rig: Rig) => rig.log.roll(), '0:a=1 1:a=2'],
   [
     'a compaction',
     async (rig: Rig) => {
