@@ -131,7 +131,7 @@ test('console.access=read hides every change, and /health takes any Origin', asy
     (await fetch(site.origin() + path, { headers: { Origin: 'http://other.example' } })).status
   assert.deepEqual(
     await Promise.all(['/', '/health/ready', '/metrics', '/api/node'].map(statusOf)),
-    [403, 200, 200, 200],
+    [403, 200, 403, 403],
   )
   await tab.page.close()
   await site.stop()

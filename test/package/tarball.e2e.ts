@@ -239,8 +239,9 @@ const programs = {
 }
 programs.${name}().then(async () => {
   // The files are a log of the other build as well.
-  const log = await openLog(path + '${name === 'pages' ? '/redo' : ''}')
-  console.log(log.recovery.clean)
+  const readOnly = ${name === 'kv' || name === 'outbox'} // only their state machines may write
+  const log = await openLog(path + '${name === 'pages' ? '/redo' : ''}', { readOnly })
+  console.log(readOnly ? log.end > 0 : log.recovery.clean)
   await log.close()
 })
 `,

@@ -12,11 +12,12 @@ import { breaksOfReleases } from './releases.ts'
 const LISTENER = `import type { Queue } from 'highwater/queue'
 export const listen = (queue: Queue) => process.on('SIGTERM', queue.close.bind(queue))`
 
-test('the package keeps every export, member and signature of the last release', async () => {
+// Each line of breaks.txt needs its upgrade step in the changelog. A release empties that file.
+test('the package keeps every export, member and signature of the last release, except those listed', async () => {
   const { folder } = await bareProject()
-  expect(breaksOfReleases(await describePackage(join(folder, 'node_modules/highwater')))).toEqual(
-    [],
-  )
+  const now = await describePackage(join(folder, 'node_modules/highwater'))
+  const listed = readFileSync(join(import.meta.dirname, 'breaks.txt'), 'utf8')
+  expect(breaksOfReleases(now)).toEqual(listed.split('\n').filter(Boolean))
 })
 
 async function expectProgramsCompile(bin: string): Promise<void> {
