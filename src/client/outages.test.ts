@@ -175,7 +175,6 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     get: { state: 'waiting' },
     history: [{ attempt: 1 }],
     result: 'answer',
-    upgrade: { state: 'waiting' },
     runSchedule: expect.any(String),
     cancel: true,
     cancelAll: { waiting: 0 },

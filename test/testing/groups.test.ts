@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import {
   askCoordinator,
   describeConfigs,
+  findGroup,
   listGroups,
   updateFeatures,
 } from '../../src/client/admin/index.ts'
@@ -171,7 +172,7 @@ test('a reset removes both kinds of group with their members and settings', asyn
   expect(settings.filter(({ source }) => source === 'group')).toEqual([])
 })
 
-test('with group.version 0, a missing group is still described as missing', async () => {
+test('with group.version 0, ConsumerGroupDescribe refuses every id, and our client finds a missing group missing', async () => {
   const client = clientOf(await cluster({ brokers: 1 }))
   const join = { groupId: 'kept', memberId: 'a', memberEpoch: 0, rebalanceTimeoutMs: 1_000 }
   await askCoordinator(client, 'kept', async (node) => {
@@ -194,5 +195,6 @@ test('with group.version 0, a missing group is still described as missing', asyn
     )
     return groups.map(({ errorCode }) => errorName(errorCode))
   }
-  await expect.poll(errors, PATIENT).toEqual(['UNSUPPORTED_VERSION', 'GROUP_ID_NOT_FOUND'])
+  await expect.poll(errors, PATIENT).toEqual(['UNSUPPORTED_VERSION', 'UNSUPPORTED_VERSION'])
+  expect(await findGroup(client, 'missing')).toBeNull()
 })

@@ -8,7 +8,7 @@ import { commands } from './index.ts'
 const DESTRUCTIVE = {
   topic: 'alter delete elect-leaders erase trim',
   group: 'delete delete-offsets import-offsets reset-offsets skip',
-  queue: 'cancel delete delete-dead erase remove-schedule upgrade',
+  queue: 'cancel delete delete-dead erase remove-schedule',
   schema: 'copy delete',
   txn: 'abort',
   config: 'delete set',

@@ -79,7 +79,10 @@ const JOINED: ClusterState = {
 const GROWN: ClusterState = {
   ...JOINED,
   running: [1, 2, 3].map((id) =>
-    broker(id, { 'default.replication.factor': '3', 'min.insync.replicas': '2' }),
+    broker(id, {
+      'default.replication.factor': '3',
+      'min.insync.replicas': ['2', 'all brokers, dynamic'],
+    }),
   ),
   ...quorumOf([replica(1), replica(2), replica(3)]),
   topics: [topic('orders', [1, 2, 3], '2')],

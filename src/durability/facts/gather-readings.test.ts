@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { BriefReplica } from '../../http/index.ts'
 import { exposureOf, sumOf } from '../exposure.ts'
 import { gatherReadings } from './gather-readings.ts'
 
@@ -8,15 +9,11 @@ async function read(lateCount: number) {
   const fetchJson = (address: string) => {
     const { port, searchParams } = new URL(address)
     const names = searchParams.getAll('topic')
-    const replicas = Array.from({ length: 100 }, (_, index) => ({
-      topic: `t${index}`,
-      partition: 0,
-      leaderEpoch: 0,
-      logStart: 0,
-      highWatermark: 10,
-      durableEnd: port === '2' && sent.length === 0 && index < lateCount ? 9 : 10,
-      leader: port === '1' ? { isr: [1, 2], minIsr: 2 } : null,
-    })).filter(({ topic }) => names.length === 0 || names.includes(topic))
+    const leader = port === '1' ? { isr: [1, 2], minIsr: 2 } : null
+    const replicas = Array.from({ length: 100 }, (_, index): BriefReplica => {
+      const durableEnd = port === '2' && sent.length === 0 && index < lateCount ? 9 : 10
+      return [`t${index}`, 0, 0, 0, 10, 10, durableEnd, false, leader]
+    }).filter(([topic]) => names.length === 0 || names.includes(topic))
     if (port === '2') sent.push(replicas.length)
     return Promise.resolve({ replicas })
   }
