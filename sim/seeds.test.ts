@@ -48,7 +48,7 @@ const QUEUE_RARE =
   'records of a topic, time limits, lost locks, repeats, letters of crashing jobs, ' +
   'retried letters, trimmed records, closes with running jobs, duplicates, due times, ' +
   'cancelled jobs, emptied jobs, pauses, concurrent retries, restarts with unwritable topics, working backups, ' +
-  'backlogs on disk, cuts after a retry or a delay'
+  'jobs that ran early, backlogs on disk, cuts after a retry or a delay'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
 const MACHINE = 'read-only states, mended states, ways back from a full disk'

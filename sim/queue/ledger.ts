@@ -56,6 +56,8 @@ export class Ledger {
   readonly #prng: Prng
   readonly #entries: Entry[] = []
   readonly #ids = new Map<string, Entry>()
+  /** The ids that `runNow` has got. A call that fails, or meets a later attempt, may end any delay. */
+  readonly #earlyIds = new Set<string | null>()
   #crashCount = 0
 
   constructor(scene: Scene) {
@@ -168,10 +170,30 @@ export class Ledger {
       if (isCancelled && wasDone && this.isUndisturbed) {
         throw new Violation('cancel', `it says true of ${nameOf(entry)}, which is done`)
       }
-      const isDelayed = world.nowMs < entry.addedMs + entry.delayMs - this.#clockErrorMs
-      if (wasStored && isDelayed && !this.#cancellations.mayBeCancelled(entry)) {
+      if (wasStored && this.#isDelayed(entry) && !this.#cancellations.mayBeCancelled(entry)) {
         throw new Violation('cancel', `it says false of ${nameOf(entry)}, which is delayed`)
       }
+    }
+  }
+
+  /** Call it right before `runNow`. Returns the function that takes the answer. */
+  runningNow(entry: Entry): (isDue: boolean) => void {
+    const { world, profile } = this.#scene
+    const isOnlyCall = !this.#earlyIds.has(entry.id)
+    const wasStored = !entry.hasOwnId && entry.confirmedMs < world.nowMs
+    this.#earlyIds.add(entry.id)
+    world.note(`operator: runs ${entry.id} now`)
+    return (isDue) => {
+      world.note(`operator: runNow of ${entry.id} says ${isDue}`)
+      this.#scene.count(isDue ? 'jobs that ran early' : 'early runs that came too late')
+      const mustBeDelayed =
+        wasStored &&
+        isOnlyCall &&
+        !profile.queue.mishapKinds.includes('clockJump') &&
+        !this.#cancellations.mayBeCancelled(entry) &&
+        this.#isBeforeItsTime(entry)
+      if (mustBeDelayed && !isDue)
+        throw new Violation('runNow', `it says false of ${nameOf(entry)}, which is delayed`)
     }
   }
 
@@ -302,7 +324,11 @@ export class Ledger {
     }
   }
 
-  #isDelayed({ addedMs, delayMs }: Entry): boolean {
+  #isDelayed(entry: Entry): boolean {
+    return this.#isBeforeItsTime(entry) && !this.#earlyIds.has(entry.id)
+  }
+
+  #isBeforeItsTime({ addedMs, delayMs }: Entry): boolean {
     return this.#scene.world.nowMs < addedMs + delayMs - this.#clockErrorMs - ROUNDING_MS
   }
 
@@ -347,7 +373,7 @@ export class Ledger {
     if (dueMs === undefined || attempt > profile.queue.attempts) {
       throw new Violation('attempts', `${what} is one too many`)
     }
-    if (world.nowMs < dueMs - ROUNDING_MS - this.#clockErrorMs) {
+    if (world.nowMs < dueMs - ROUNDING_MS - this.#clockErrorMs && !this.#earlyIds.has(id)) {
       throw new Violation('early', `${what} starts ${Math.round(dueMs - world.nowMs)} ms too soon`)
     }
     const starts = (entry.starts[attempt] = (entry.starts[attempt] ?? 0) + 1)

@@ -13,6 +13,11 @@ import type { Program } from './program.ts'
 import { LAYOUT } from './scene.ts'
 import type { Scene } from './scene.ts'
 
+/** In three seeds of ten, because no checker knows the delay of a job that `runNow` has got. */
+function runsEarly({ seed }: { readonly seed: number }): boolean {
+  return [1, 2, 7].includes(seed % 10)
+}
+
 export class Operator {
   readonly #scene: Scene
   readonly #ledger: Ledger
@@ -38,6 +43,7 @@ export class Operator {
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
       cancels && this.#repeat(800, () => this.#cancel()),
       cancels && this.#repeat(3_000, () => this.#cancel()),
+      runsEarly(this.#scene.world) && this.#repeat(1_000, () => this.#runNow()),
       // Each call excuses the loss of all earlier jobs, so there are few.
       empties && this.#repeat(3_000, () => this.#cancelAll(), 2),
       empties && this.#repeat(6_000, () => this.#cancelAll(), 1),
@@ -192,6 +198,13 @@ export class Operator {
     if (program === null || entry === null) return
     const onAnswer = this.#ledger.cancelling(entry)
     await program.call((queue) => queue.cancel(String(entry.id)).then(onAnswer))
+  }
+
+  async #runNow(): Promise<void> {
+    const [program, entry] = [this.#anyProgram(), this.#ledger.pickToCancel()]
+    if (program === null || entry === null) return
+    const onAnswer = this.#ledger.runningNow(entry)
+    await program.call((queue) => queue.runNow(String(entry.id)).then(onAnswer))
   }
 
   async #cancelAll(): Promise<void> {

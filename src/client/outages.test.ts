@@ -93,6 +93,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
   await erasedQueue.add('job', { id: 'id' })
   const emptied = await world.openQueue(client(), 'emptied')
   await emptied.add('job')
+  const early = await other.add('early', { delayMs: 3_600_000 })
 
   const answering = await world.openQueue(client(), 'answers', HISTORY)
   await answering.add('job', { id: 'id' })
@@ -118,6 +119,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     schedules: queue.schedules(),
     counts: queue.counts(),
     jobs: queue.jobs('delayed').next(),
+    runNow: other.runNow(early),
     cancel: queue.cancel(later),
     cancelAll: emptied.cancelAll().then(() => emptied.counts()),
     pause: queue.pause(),
@@ -176,6 +178,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     history: [{ attempt: 1 }],
     result: 'answer',
     runSchedule: expect.any(String),
+    runNow: true,
     cancel: true,
     cancelAll: { waiting: 0 },
     removeSchedule: true,

@@ -126,6 +126,12 @@ export interface Queue<T = unknown> {
    */
   cancel(id: string): Promise<boolean>
   /**
+   * Ends a job's delay, or its wait for a retry. It keeps its id, headers and attempts. Resolves with
+   * true when the job is due, and with false if it is not delayed. After `UNAVAILABLE` it may still
+   * run early.
+   */
+  runNow(id: string): Promise<boolean>
+  /**
    * Cancels all waiting and delayed jobs, also those that wait for a retry, and resolves with their
    * number. Running jobs, dead letters, schedules and the records of `topic` stay. Rejects with
    * `REFUSED` while another client takes jobs from the queue's share group.
@@ -276,6 +282,7 @@ export interface ListedJob<T = unknown> {
   /** Undefined if `bytes` cannot be decoded. */
   readonly value: T | undefined
   readonly bytes: Buffer | null
+  readonly headers: Job['headers']
   /** How often its handler has failed. */
   readonly attempts: number
   /** When a delayed job is due, in milliseconds since 1970; null for a waiting job. */

@@ -125,7 +125,13 @@ export class JobQueue<T> implements Queue<T> {
       report: options.report,
       warn,
     })
-    this.#admin = new QueueAdmin(store.client.patient, store.layout, this.#sharedState)
+    this.#admin = new QueueAdmin(
+      store.client.patient,
+      store.layout,
+      this.#sharedState,
+      false,
+      options.now !== undefined,
+    )
     this.#codec = options.codec ?? (plainJson as Codec<T>)
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
   }
@@ -357,9 +363,9 @@ export class JobQueue<T> implements Queue<T> {
     refuseSurplusOptions(action, 'jobs(state)', surplus[0])
     try {
       for await (const { job } of this.#admin.jobs(state)) {
-        const { id, value: bytes, attempts } = job
+        const { id, value: bytes, headers, attempts } = job
         const dueMs = state === 'delayed' ? job.dueMs : null
-        yield { id, value: this.#tryToDecode(bytes), bytes, attempts, dueMs }
+        yield { id, value: this.#tryToDecode(bytes), bytes, headers, attempts, dueMs }
       }
     } catch (error) {
       throw asQueueError(error, action, this.#store.layout)
@@ -371,6 +377,14 @@ export class JobQueue<T> implements Queue<T> {
       refuseSurplusOptions(action, 'cancel(id)', surplus[0])
       checkArgument(action, 'id', id, JOB_ID)
       return this.#admin.cancel(id)
+    })
+  }
+
+  runNow(id: string, ...surplus: unknown[]): Promise<boolean> {
+    return this.#call('run a delayed job of', (action) => {
+      refuseSurplusOptions(action, 'runNow(id)', surplus[0])
+      checkArgument(action, 'id', id, JOB_ID)
+      return this.#admin.runNow(id)
     })
   }
 

@@ -38,8 +38,8 @@ it(
     const force = { forse: true } as never
     const calls = [
       queue.add({}, {}, force),
-      ...(['get', 'history', 'cancel', 'removeSchedule', 'runSchedule'] as const).map((it) =>
-        queue[it]('a', force),
+      ...(['get', 'history', 'cancel', 'runNow', 'removeSchedule', 'runSchedule'] as const).map(
+        (it) => queue[it]('a', force),
       ),
       ...(['counts', 'schedules', 'pause', 'resume', 'isPaused'] as const).map((it) =>
         queue[it](force),

@@ -84,6 +84,7 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'queue schedule @ more --every 1d --value "extra"': OF_QUEUE,
   'queue run-schedule @ more': OF_QUEUE,
   'queue remove-schedule @ more': OF_QUEUE,
+  'queue run-now @ absent': {},
   'queue cancel @ first': OF_QUEUE,
   'topic erase @': HARMLESS,
   'config set topic @ cleanup.policy=delete': { on: [HISTORY], done: [HISTORY] },

@@ -152,6 +152,17 @@ test('cancels all jobs only with --all, and not in a dry run', async () => {
   expect(await queue.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 })
 })
 
+test('lists the headers of a delayed job, and runs it now', { tags: 'ci' }, async () => {
+  const queue = await open('early')
+  await queue.add('later', { id: 'a', delayMs: 3_600_000, headers: { tenant: 'north' } })
+  expect(await hw('queue run-now early a x --format json')).toMatchObject({
+    code: 1,
+    stdout: '{"queue":"early","due":1,"notFound":["x"]}\n',
+  })
+  const waiting = JSON.parse(await ok('queue jobs early --format json'))
+  expect(waiting).toMatchObject({ id: 'a', dueMs: null, headers: ['tenant', 'north'] })
+})
+
 test('runs a schedule now, and shows its job by the id', { tags: 'ci' }, async () => {
   const queue = await openQueue('asked', { brokers: kafka.bootstrap, keepHistoryMs: 3_600_000 })
   onTestFinished(() => queue.close())

@@ -72,6 +72,12 @@ const QUEUE_ATTEMPTS: Record<string, Attempt> = {
   schedules: onQueue((it) => it.schedules()),
   isPaused: onQueue((it) => it.isPaused()),
   idle: onQueue((it) => it.idle()),
+  runNow: onQueue(async (it, world) => {
+    await using admin = await world.open(it.name, KEEPS_HISTORY)
+    admin.work(() => {})
+    await world.sleep(3_000)
+    await it.runNow('late')
+  }),
   cancel: onQueue((it) => it.cancel('late')),
   cancelAll: onQueue((it) => it.cancelAll()),
   pause: onQueue((it) => it.pause()),

@@ -197,6 +197,9 @@ const QUEUE_SCENES: Record<string, Scene> = {
     await used.add('emptied', { delayMs: 60_000 })
     expect(await queue.cancelAll()).toBeGreaterThan(0)
     expect(await used.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 })
+    used.work(() => {})
+    await world.sleep(3_000)
+    expect(await queue.runNow(await used.add('early', HOUR))).toBe(true)
     await queue.close()
   },
 

@@ -32,7 +32,7 @@ const HARMLESS = {
   '': 'consume doctor dump format kafka-script produce secure start test-cluster',
   topic: 'add-partitions create describe list',
   group: 'describe export-offsets list',
-  queue: 'create dead job jobs list pause resume retry run-schedule schedule schedules',
+  queue: 'create dead job jobs list pause resume retry run-now run-schedule schedule schedules',
   schema: 'check config get list register',
   txn: 'describe hanging list',
   config: 'describe',

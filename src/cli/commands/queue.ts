@@ -10,6 +10,7 @@ import * as jobs from './queue/jobs.ts'
 import * as list from './queue/list.ts'
 import * as pause from './queue/pause.ts'
 import * as retry from './queue/retry.ts'
+import * as runNow from './queue/run-now.ts'
 import * as schedules from './queue/schedules.ts'
 
 export function register(program: Command): void {
@@ -21,6 +22,7 @@ export function register(program: Command): void {
     create,
     jobs,
     job,
+    runNow,
     cancel,
     pause,
     schedules,

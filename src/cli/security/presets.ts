@@ -60,6 +60,7 @@ export function queuePresets(queue: string): Presets {
     'schedules',
     'isPaused',
     'idle',
+    'runNow',
     'cancel',
     'cancelAll',
     'pause',
@@ -107,7 +108,15 @@ export function queuePresets(queue: string): Presets {
       },
       manage: {
         who: 'an operator, or a program that cancels jobs',
-        calls: ['cancel', 'cancelAll', 'pause', 'resume', 'retryDeadLetters', 'deleteDeadLetters'],
+        calls: [
+          'runNow',
+          'cancel',
+          'cancelAll',
+          'pause',
+          'resume',
+          'retryDeadLetters',
+          'deleteDeadLetters',
+        ],
         alsoAllows: [
           'add',
           'addIfAbsent',

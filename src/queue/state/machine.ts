@@ -175,7 +175,10 @@ export const COMMANDS = {
 
   /** These two are messages to other programs, and leave the state as it is. */
   publishSummary(_state: QueueState, _command: { summary: object }): void {},
-  requestEarlyMoves(_state: QueueState, _command: { earlyMoves: object }): void {},
+  requestEarlyMoves(
+    _state: QueueState,
+    _command: { earlyMoves: object; dueNow?: string[] },
+  ): void {},
 
   setPaused(state: QueueState, { isPaused }: { isPaused: boolean }, offset: number): void {
     state.isPaused = isPaused

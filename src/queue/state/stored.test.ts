@@ -21,6 +21,10 @@ const COMMANDS: Array<[QueueCommand & Record<string, unknown>, string]> = [
   [{ type: 'publishSummary', summary: { at: 1 } }, '{"type":"claim","jobs":[],"summary":{"at":1}}'],
   [{ type: 'requestEarlyMoves', earlyMoves: {} }, '{"type":"claim","jobs":[],"earlyMoves":{}}'],
   [
+    { type: 'requestEarlyMoves', earlyMoves: { 't-0': 5 }, dueNow: ['t-0 1 4'] },
+    '{"type":"claim","jobs":[],"earlyMoves":{"t-0":5},"dueNow":["t-0 1 4"]}',
+  ],
+  [
     { type: 'start', jobs: [], positions: [], nowMs: 0 },
     '{"type":"take","jobs":[],"ends":[],"nowMs":0}',
   ],

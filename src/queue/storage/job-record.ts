@@ -187,7 +187,7 @@ export function encodeJob(job: JobRecord, failure?: JobFailure): ProducedRecord 
   addHeader('claim', job.claim && formatClaim(job.claim, job.id))
   addHeader('added', job.addedMs)
   const first = failure === undefined ? job.firstPlace : undefined
-  addHeader('first', first && `${first.partition} ${first.leaderEpoch} ${first.offset}`)
+  addHeader('first', first && formatPlace(first))
   addHeader('origin', failure?.origin)
   addHeader('error', failure?.error)
   addHeader('stack', failure?.stack)
@@ -315,6 +315,11 @@ function parseClaim(text: string | null, id: string): DedupClaim | null {
   if (match === null) return null
   const [, token, fromMs, untilMs, key = id] = match
   return { key, token: Number(token), fromMs: Number(fromMs), untilMs: Number(untilMs) }
+}
+
+/** No other record ever has this text, even after a log has lost its end. */
+export function formatPlace({ partition, leaderEpoch, offset }: Place): string {
+  return `${partition} ${leaderEpoch} ${offset}`
 }
 
 function parsePlace(text: string | null): Place | null {

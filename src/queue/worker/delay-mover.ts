@@ -38,7 +38,7 @@ import { isEmptied } from '../state/emptying.ts'
 import { nextCopyOf } from '../state/erasure.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { levelExitTimeMs, DELAY_LEVEL_COUNT, DELAY_PRECISION_MS } from '../storage/delay-levels.ts'
-import { isClockProbe, decodeJob, waitMsOf, withPlace } from '../storage/job-record.ts'
+import { isClockProbe, decodeJob, formatPlace, waitMsOf, withPlace } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
 import { reportDeadLetter, RetryTracker } from './retries.ts'
@@ -190,7 +190,7 @@ class DelayMover {
     return hasJumped || this.#assignment.changedSignal.aborted || this.#context.stopping.aborted
   }
 
-  /** An erasure makes jobs leave early. They enter the level for the rest of their delay. */
+  /** An erasure and `runNow` make jobs leave early. They enter the level for the rest of their delay. */
   #exitTimeMs(level: DelayLevel, job = level.bufferedJobs[0]): number {
     if (job === undefined) return Infinity
     const earlyEnd = this.#context.shared.earlyMoves[partitionName(level.topicId, level.partition)]
@@ -307,7 +307,8 @@ class DelayMover {
       commits.push({ ...level, offset: firstUnmovedOffset(level), leaderEpoch })
       return leaving
         .filter(({ job }) => !isClockProbe(job))
-        .map(async ({ job }) => {
+        .map(({ job }) => (isDueNow(shared, job) ? { ...job, dueMs: 0 } : job))
+        .map(async (job) => {
           if (isEmptied(shared.current, job)) return void emptied.push(job)
           if (job.dueMs <= client.io.clock.wallMs()) due.push({ ...job, dueMs: 0 })
           const failure = await store.requeue(nextCopyOf(shared.current, job))
@@ -402,6 +403,10 @@ function delayedJobsOf(
       exitTimeMs: levelExitTimeMs(level, enteredMs, dueMs),
     }
   })
+}
+
+function isDueNow({ dueNow }: SharedState, { place }: JobRecord): boolean {
+  return dueNow.size > 0 && place !== undefined && dueNow.has(formatPlace(place))
 }
 
 function firstUnmovedOffset({ bufferedJobs, position }: DelayLevel): number {

@@ -16,7 +16,7 @@ interface JobsOptions extends CommonOptions {
 export function register(queue: Command): void {
   const command = queue
     .command('jobs')
-    .description('List the jobs that wait, a line each; JSON also has the value')
+    .description('List the jobs that wait, a line each; JSON also has the value and the headers')
   withCommon(withQueue(command))
     .addOption(
       new Option('--state <state>', 'waiting for a worker, or delayed until their time')
@@ -41,7 +41,9 @@ function textLine({ job: { id, attempts, dueMs }, timestampMs }: StoredJob): str
   return oneLine([id, time, counted(attempts, 'attempt')].join('  '))
 }
 
-function jsonLine({ job: { id, attempts, dueMs, key, value }, timestampMs }: StoredJob): string {
-  const contents = { key: bytesToJson(key), value: bytesToJson(value) }
+function jsonLine({ job, timestampMs }: StoredJob): string {
+  const { id, attempts, dueMs, key, value } = job
+  const headers = job.headers.flatMap((it) => [it.key, bytesToJson(it.value)])
+  const contents = { key: bytesToJson(key), value: bytesToJson(value), headers }
   return JSON.stringify({ id, timestampMs, dueMs: dueMs > 0 ? dueMs : null, attempts, ...contents })
 }
