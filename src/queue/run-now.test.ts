@@ -40,7 +40,7 @@ test.for([
         [{ id, value: 'early', headers: HEADERS }],
       ])
       const others = await listOf(queue.jobs('delayed'))
-      expect(others.map(({ value }) => value).sort()).toEqual(['after', 'before'])
+      expect(others.map(({ value }) => String(value)).sort()).toEqual(['after', 'before'])
       for (const it of others)
         expect(Math.abs(Number(it.dueMs) - Number(listed[0]?.dueMs))).toBeLessThan(500)
       expect(world.reports).toEqual([])

@@ -179,9 +179,8 @@ describe.each([
 ] as const)('on a %s', (kind, { roles }, attempts) => {
   test('each call of a role is tried', () => {
     const calls = Object.values(roles).flatMap((it) => it.calls)
-    // A new queue has nothing to upgrade.
     const untried = calls.filter((it) => !(it in attempts))
-    expect(untried).toEqual(kind === 'queue' ? ['upgrade'] : [])
+    expect(untried).toEqual([])
   })
 
   for (const [role, { calls, alsoAllows }] of Object.entries(roles)) {
