@@ -4,7 +4,15 @@
  * after random pages of what nobody had flushed were written, as a drive may do; afterwards both journals are replayed. Needs Linux, root, loop devices, mkfs.ext4 and python3.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, openSync, writeSync, closeSync, ftruncateSync, rmdirSync } from 'node:fs'
+import {
+  closeSync,
+  ftruncateSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  rmdirSync,
+  writeSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Child, hasProgram, onEnd, run, runOk, temporaryFolder } from './processes.ts'
@@ -129,12 +137,13 @@ export class PoweredDisks {
   async #make(sizeMib: number): Promise<void> {
     for (const folder of [this.#drives, ...this.folders]) mkdirSync(folder, { recursive: true })
     const storedMib = sizeMib * this.folders.length
-    makeFile(this.#image, Math.ceil(storedMib * (1 + SPARE_SHARE)) + SPARE_MIB, false)
+    makeFile(this.#image, Math.ceil(storedMib * (1 + SPARE_SHARE)) + SPARE_MIB)
     await runOk('mkfs.ext4', [...MKFS, this.#image])
     await runOk('mount', ['-o', DRIVES_OPTIONS, this.#image, this.#drives])
     for (const [index] of this.folders.entries()) {
-      makeFile(this.#imageOf(index), sizeMib, true)
+      makeFile(this.#imageOf(index), sizeMib)
       await runOk('mkfs.ext4', [...MKFS, this.#imageOf(index)])
+      writeEveryBlock(this.#imageOf(index), sizeMib)
     }
     await runOk('sync', ['-f', this.#drives])
     await unmount(this.#drives)
@@ -182,11 +191,23 @@ function detachElsewhere(folder: string): void {
   mkdirSync(folder)
 }
 
-/** A file of zeros. One that is written has its blocks already, so that writing it again changes nothing but data. */
-function makeFile(path: string, sizeMib: number, isWritten: boolean): void {
+function makeFile(path: string, sizeMib: number): void {
   const fd = openSync(path, 'w')
-  const zeros = Buffer.alloc(MIB)
-  if (isWritten) for (let mib = 0; mib < sizeMib; mib++) writeSync(fd, zeros)
-  else ftruncateSync(fd, sizeMib * MIB)
+  ftruncateSync(fd, sizeMib * MIB)
+  closeSync(fd)
+}
+
+/**
+ * Later writes to the image then change nothing but data. This must follow mkfs, which leaves the
+ * journal's blocks unwritten: the first write to such a block also changes the outer file system's
+ * metadata, and an fsync that is under way at the cut can succeed although that change is lost.
+ */
+function writeEveryBlock(path: string, sizeMib: number): void {
+  const fd = openSync(path, 'r+')
+  const bytes = Buffer.alloc(MIB)
+  for (let position = 0; position < sizeMib * MIB; position += MIB) {
+    readSync(fd, bytes, 0, MIB, position)
+    writeSync(fd, bytes, 0, MIB, position)
+  }
   closeSync(fd)
 }

@@ -15,6 +15,7 @@ import {
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { PoweredDisks } from '../harness/powered-disks.ts'
+import { run } from '../harness/processes.ts'
 
 test('a power cut takes what was not flushed, and only that', async ({ skip }) => {
   const obstacle = await PoweredDisks.obstacle()
@@ -22,6 +23,10 @@ test('a power cut takes what was not flushed, and only that', async ({ skip }) =
   // Of numbers that are always 0, nothing survives by chance.
   const disks = await PoweredDisks.create(['disk'], { sizeMib: 16, random: () => 0 })
   try {
+    // At a cut, Linux may confirm the fsync of a block that had not been written before, and lose it.
+    const { stdout } = await run('filefrag', ['-v', join(disks.root, '../drives/0.img')])
+    expect(stdout).toContain('found')
+    expect(stdout).not.toContain('unwritten')
     const [folder = ''] = disks.folders
     const path = join(folder, 'file')
     const fd = openSync(path, 'w')
