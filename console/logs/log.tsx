@@ -1,10 +1,12 @@
 /** One replicated log: whether its state machine has stopped and why, its readers, snapshots and changes. `store.tsx` adds a store's rows. */
 import { useState } from 'preact/hooks'
-import { Dialog, ParamInput } from '../parts/controls.tsx'
+import { Dialog, IfNumbers, ParamInput } from '../parts/controls.tsx'
+import { ServiceNote } from '../parts/service.tsx'
 import { Table } from '../parts/table.tsx'
-import { Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
+import { Current, Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
-import { excerpt, useAnswer, WholeValue } from '../queues/parts.tsx'
+import { excerpt, WholeValue } from '../queues/parts.tsx'
+import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import type { LogChange, LogDetail } from '../state/contract.ts'
 import { count, duration, number, size } from '../state/format.ts'
@@ -27,9 +29,12 @@ const REMEDIES: Readonly<Record<string, string>> = {
 export function LogPanel() {
   const log = useParam('log')
   return (
-    <Loaded live={useLive('log', { log })} title={`Log ${log}`}>
-      {(detail) => <Details key={detail.log} {...detail} />}
-    </Loaded>
+    <>
+      <ServiceNote topics={[log, `${log}.meta`]} />
+      <Loaded live={useLive('log', { log })} title={`Log ${log}`}>
+        {(detail) => <Details {...detail} />}
+      </Loaded>
+    </>
   )
 }
 
@@ -40,11 +45,11 @@ function Details(detail: LogDetail) {
   const answer = useAnswer(
     async (wanted, signal) => (wanted ? read('logChanges', wanted, signal) : undefined),
     hidden === null ? query : null,
-    `${start} ${end} ${stop?.atMs} ${detail.growth.length}`,
+    { version: `${start} ${end} ${stop?.atMs} ${detail.growth.length}` },
   )
   const hasRows = isStore(detail) && hidden === null && state !== 'moved' && state !== 'incomplete'
   const reading = useStoreReading(log, hasRows)
-  const ofStore = state === 'ok' && reading.value
+  const ofStore = state === 'ok' && (reading.value ?? (!reading.error && reading.earlier))
   return (
     <>
       {ofStore ? (
@@ -68,7 +73,9 @@ function Details(detail: LogDetail) {
           {hidden}.
         </p>
       ) : (
-        <Loaded live={answer}>{(it) => <Changes {...detail} rows={it?.changes ?? []} />}</Loaded>
+        <Loaded live={answer} keepsFrame>
+          {(it) => <Changes {...detail} rows={it?.changes ?? []} />}
+        </Loaded>
       )}
       <p class="soft">
         Its topics are <TopicLink topic={log} /> and <TopicLink topic={`${log}.meta`} />. To delete
@@ -213,23 +220,27 @@ function Changes(detail: LogDetail & { rows: readonly LogChange[] }) {
           Newer
         </button>
       </div>
-      <Table
-        label={ofStore ? 'Transactions' : 'Changes'}
-        rows={rows.toReversed()}
-        keyOf={(it) => it.offset}
-        classOf={() => (ofStore ? 'transaction' : '')}
-        empty={`No change here. The log ends at offset ${number(end)}.`}
-        columns={[
-          ['Offset', opener, 'name'],
-          (!ofStore || stop !== null) && ['Kind', kindOf, 'word'],
-          ['Time', (it) => <Time ms={it.timestampMs} />],
-          !ofStore && ['Version', (it) => number(it.version), 'number'],
-          ofStore
-            ? ['Change', transactionsText, 'clip']
-            : ['Value', (it) => excerpt(it.value?.text ?? '–'), 'clip'],
-        ]}
-        isStacked
-      />
+      <IfNumbers names={['from']}>
+        <Current>
+          <Table
+            label={ofStore ? 'Transactions' : 'Changes'}
+            rows={rows.toReversed()}
+            keyOf={(it) => it.offset}
+            classOf={() => (ofStore ? 'transaction' : '')}
+            empty={`No change here. The log ends at offset ${number(end)}.`}
+            columns={[
+              ['Offset', opener, 'name'],
+              (!ofStore || stop !== null) && ['Kind', kindOf, 'word'],
+              ['Time', (it) => <Time ms={it.timestampMs} />],
+              !ofStore && ['Version', (it) => number(it.version), 'number'],
+              ofStore
+                ? ['Change', transactionsText, 'clip']
+                : ['Value', (it) => excerpt(it.value?.text ?? '–'), 'clip'],
+            ]}
+            isStacked
+          />
+        </Current>
+      </IfNumbers>
       {opened && (
         <Dialog title={`Offset ${number(opened.offset)}`} isWide onClose={() => setOpened(null)}>
           {opened.summary && (

@@ -2,8 +2,9 @@
 import { useState } from 'preact/hooks'
 import { Dialog, Search, Select } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
-import { Lead, Loaded, Mark, Time } from '../parts/text.tsx'
-import { excerpt, useAnswer, WholeValue } from '../queues/parts.tsx'
+import { Current, Lead, Loaded, Mark, Time } from '../parts/text.tsx'
+import { excerpt, WholeValue } from '../queues/parts.tsx'
+import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import type { LogCalls, StoreFill, StoreOutbox, StoreRow, StoreShown } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
@@ -31,7 +32,7 @@ export function useStoreReading(log: string, isWanted: boolean): StoreReading {
   const live = useAnswer(
     async (wanted, signal) => (wanted ? read('store', wanted, signal) : undefined),
     isWanted ? query : null,
-    String(readings),
+    { version: String(readings) },
   )
   return { ...live, log, readAgain: () => setReadings((it) => it + 1) }
 }
@@ -94,7 +95,7 @@ export function StoreContents({ reading }: { reading: StoreReading }) {
   )
   return (
     <>
-      <Loaded live={reading}>
+      <Loaded live={reading} keepsFrame>
         {(answer) =>
           answer?.shown ? (
             <>
@@ -210,24 +211,26 @@ function Rows({ log, shown: { tables, outboxes, found } }: { log: string; shown:
         />
         <Search label="Key contains" />
       </div>
-      <Table
-        label="Rows"
-        rows={found.rows}
-        empty={
-          search === ''
-            ? `There is no row in ${place}.`
-            : `No key in ${place} contains "${search}".`
-        }
-        columns={[
-          ['Key', opener, 'name'],
-          table === '' && ['Table', (it) => it.table, 'word'],
-          found.rows.some((it) => it.sentAtMs !== null) && ['Sent', sent],
-          ['Value', (it) => excerpt(it.value.text), 'clip'],
-          ['Size', (it) => size(it.value.sizeBytes), 'number'],
-        ]}
-        isStacked
-      />
-      <More total={found.total} />
+      <Current>
+        <Table
+          label="Rows"
+          rows={found.rows}
+          empty={
+            search === ''
+              ? `There is no row in ${place}.`
+              : `No key in ${place} contains "${search}".`
+          }
+          columns={[
+            ['Key', opener, 'name'],
+            table === '' && ['Table', (it) => it.table, 'word'],
+            found.rows.some((it) => it.sentAtMs !== null) && ['Sent', sent],
+            ['Value', (it) => excerpt(it.value.text), 'clip'],
+            ['Size', (it) => size(it.value.sizeBytes), 'number'],
+          ]}
+          isStacked
+        />
+        <More total={found.total} />
+      </Current>
       {opened && (
         <Dialog title={`Row of ${opened.table}`} isWide onClose={() => setOpened(null)}>
           <h3>{opened.sentAtMs === null ? 'Key' : 'Id of the message'}</h3>

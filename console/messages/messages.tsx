@@ -1,14 +1,14 @@
 /** Browse, search and follow the messages of a topic. */
-import { useEffect, useMemo } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { finderOf, whyImpossible } from '../../src/client/search/index.ts'
 import type { Filter } from '../../src/client/search/index.ts'
 import { NUMBER_FORMATS } from '../decode/bytes.ts'
 import { AUTOMATIC } from '../decode/decode.ts'
 import type { Decoding } from '../decode/decode.ts'
-import { ParamInput, Search, Select } from '../parts/controls.tsx'
+import { IfNumbers, ParamInput, Search, Select } from '../parts/controls.tsx'
 import { PositionInput, usePosition } from '../parts/position.tsx'
 import { Table } from '../parts/table.tsx'
-import { Lead, Problem, Time } from '../parts/text.tsx'
+import { Lead, Mark, Problem, Time } from '../parts/text.tsx'
 import type { OfTopic } from '../parts/topic-frame.tsx'
 import { read } from '../state/calls.ts'
 import type { Message, PartitionEnds } from '../state/contract.ts'
@@ -32,7 +32,6 @@ const FORMATS = [
   ['AVRO', 'Avro, own schema'],
   ['PROTOBUF', 'Protobuf, own schema'],
 ] as const
-const NO_ENDS: readonly PartitionEnds[] = []
 
 export function Messages({ topic }: OfTopic) {
   const reason = useStore(session)?.noMessages
@@ -89,7 +88,9 @@ function Browser({ topic }: OfTopic) {
       )}
       <Problem text={impossible} />
       {!impossible && (
-        <Results topic={topic} filter={filter} decoding={decoding} isFollowing={isFollowing} />
+        <IfNumbers names={['partition', 'at', 'since', 'until']}>
+          <Results topic={topic} filter={filter} decoding={decoding} isFollowing={isFollowing} />
+        </IfNumbers>
       )}
     </>
   )
@@ -114,28 +115,40 @@ function Results({
   const marked = filter.text ?? filter.fields?.[0]?.value
   const search = marked ? finderOf(marked, filter.ignoresCase) : null
   const open = useParam('open')
+  // The id of the topic that has taken the place of the one that was shown.
+  const [successor, setSuccessor] = useState('')
   const reader = useMemo(
     () => new Reader(query, { read, judge: (it) => judge(it, filter, decoding) }),
-    [JSON.stringify(query), decoding],
+    [JSON.stringify(query), decoding, successor],
   )
   const reading = useStore(reader.state)
-  const { value: ends = NO_ENDS, error } = useLive('ends', { topic, partition })
+  const { value: ends, error } = useLive('ends', { topic, partition })
+  useLayoutEffect(() => {
+    if (!ends || !reader.isReplacedBy(ends)) return
+    setSuccessor(ends.topicId)
+    setParams({ open: null })
+  }, [ends, reading.isBusy])
   useEffect(() => {
     void reader.more()
     return () => reader.stop()
   }, [reader])
   useEffect(() => {
     if (isFollowing) void reader.follow(ends)
-    return () => void reader.follow(NO_ENDS)
+    return () => void reader.follow()
   }, [reader, ends, isFollowing, reading.isBusy])
   const sorted = inOrder(reading.messages)
-  const byPartition = new Map(ends.map((it) => [it.partition, it]))
+  const byPartition = new Map(ends?.partitions.map((it) => [it.partition, it]))
   return (
     <div class={open && 'columns wide-left'}>
       {open && <Detail key={open} topic={topic} id={open} decoding={decoding} search={search} />}
       <div>
         <Problem text={reading.problem ?? error} />
-        <LeaderNews ends={ends} />
+        {successor && (
+          <p role="status">
+            <Mark tone="warn">The topic was deleted and created again. This is the new one.</Mark>
+          </p>
+        )}
+        <LeaderNews key={successor} ends={ends} />
         <Progress topic={topic} reader={reader} reading={reading} ends={ends} filter={filter} />
         <Table
           label="Messages"

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { doubtsOf, hasConditions } from '../../src/client/search/index.ts'
 import type { Filter } from '../../src/client/search/index.ts'
 import { Mark } from '../parts/text.tsx'
-import type { PartitionEnds } from '../state/contract.ts'
+import type { TopicEnds } from '../state/contract.ts'
 import { count, duration, number } from '../state/format.ts'
 import { Export } from './export.tsx'
 import type { Reader, Reading } from './reader.ts'
@@ -12,7 +12,7 @@ interface Props {
   topic: string
   reader: Reader
   reading: Reading
-  ends: readonly PartitionEnds[]
+  ends: TopicEnds | undefined
   filter: Filter
 }
 
@@ -20,7 +20,7 @@ export function Progress({ topic, reader, reading, ends, filter }: Props) {
   const { messages, dropped, scanned, left, unsettled, offsetsPerMs, isBusy, problem } = reading
   const isSearch = hasConditions(filter)
   const behind = reader.behind(ends)
-  const uncommitted = ends.reduce((sum, it) => sum + it.uncommitted, 0)
+  const uncommitted = ends?.partitions.reduce((sum, it) => sum + it.uncommitted, 0) ?? 0
   const action = `${isSearch ? 'Search' : 'Show'} ${reader.isNewestFirst ? 'older' : 'newer'} ones`
   const text = filter.text ? ` with "${filter.text}"` : ''
   const found = `${number(messages.length + dropped)} found${text} in ${count(scanned, 'record')}. `
@@ -76,7 +76,7 @@ export function LeaderNews({ ends }: Pick<Props, 'ends'>) {
   const leaders = useRef(new Map<number, number>())
   const [news, setNews] = useState('')
   useEffect(() => {
-    for (const { partition, leader } of ends) {
+    for (const { partition, leader } of ends?.partitions ?? []) {
       if (leader < 0) continue
       const before = leaders.current.get(partition) ?? leader
       leaders.current.set(partition, leader)
@@ -86,16 +86,8 @@ export function LeaderNews({ ends }: Pick<Props, 'ends'>) {
         )
     }
   }, [ends])
-  const offline = ends.filter(({ leader }) => leader < 0).length
   return (
     <div role="status">
-      {offline > 0 && (
-        <p>
-          <Mark tone="bad">
-            {count(offline, 'partition has', 'partitions have')} no leader and cannot be read.
-          </Mark>
-        </p>
-      )}
       {news && (
         <p>
           <Mark tone="warn">{news}</Mark>

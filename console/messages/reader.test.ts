@@ -27,7 +27,9 @@ function readerOf(topic: number[][], { isHurried, failing, matches, ...query }: 
   }
   const ranges = topic.map(({ length }, partition) => ({ partition, from: 0, to: length }))
   const read = (name: string, request: unknown) =>
-    name === 'ranges' ? Promise.resolve(ranges) : scanRanges(source, request as ScanQuery)
+    name === 'ranges'
+      ? Promise.resolve({ topicId: 'first', ranges })
+      : scanRanges(source, request as ScanQuery)
   return new Reader(
     { topic: 't', partition: null, from: { kind: 'end' }, search: '', ...query },
     {
@@ -42,6 +44,10 @@ const ascending = (a: number, b: number): number => a - b
 const upTo = (length: number): number[] => Array.from({ length }, (_, index) => index)
 const listed = ({ state }: Reader, field: 'timestampMs' | 'partition' | 'offset'): number[] =>
   state.value.messages.map((it) => it[field]).sort(ascending)
+const endsOf = (topicId: string, highWatermark: number) => ({
+  topicId,
+  partitions: [{ partition: 0, leader: 1, highWatermark, uncommitted: 0, durableEnds: [] }],
+})
 const timestamps = fc.array(fc.nat(300), { maxLength: 30, size: 'max' })
 
 it('lists the newest or the oldest records of all partitions, page by page', async () => {
@@ -112,9 +118,7 @@ it('drops the oldest messages while it follows', async () => {
   const reader = readerOf([records])
   await reader.more()
   records.push(...upTo(600).slice(20))
-  await reader.follow([
-    { partition: 0, leader: 1, highWatermark: 600, uncommitted: 0, durableEnds: [] },
-  ])
+  await reader.follow(endsOf('first', 600))
   expect(listed(reader, 'offset')).toEqual(upTo(600).slice(100))
   expect(reader.state.value).toMatchObject({ scanned: 600, dropped: 100 })
 })
@@ -126,4 +130,17 @@ it('finds all of a range of time in any order of timestamps, and keeps more offs
   const wanted = upTo(3_000).filter((it) => times[it] === 3 || times[it] === 4)
   expect([0, 1].map((it) => reader.offsets.get(it)?.toSorted(ascending))).toEqual([wanted, wanted])
   expect(reader.state.value).toMatchObject({ scanned: 6_000, left: 0, dropped: 700 })
+})
+
+it('follows no other topic of the same name, whose offsets mean other records', async () => {
+  const records = upTo(20)
+  const reader = readerOf([records])
+  await reader.more()
+  records.push(...upTo(10))
+  await reader.follow(endsOf('second', 30))
+  expect(listed(reader, 'offset')).toEqual(upTo(20))
+  expect(['first', 'second'].map((it) => reader.isReplacedBy(endsOf(it, 30)))).toEqual([
+    false,
+    true,
+  ])
 })

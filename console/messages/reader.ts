@@ -8,12 +8,12 @@ import type { Judged } from '../decode/job.ts'
 import type { read } from '../state/calls.ts'
 import type {
   Message,
-  PartitionEnds,
   Position,
   Range,
   Rest,
   Scan,
   ScanQuery,
+  TopicEnds,
 } from '../state/contract.ts'
 import { Store } from '../state/store.ts'
 import { nextPage } from './merge.ts'
@@ -97,7 +97,8 @@ export class Reader {
   #misses = 0
   /** For each partition, the offset at which following continues. */
   readonly #tail = new Map<number, number>()
-  #ends: readonly PartitionEnds[] = []
+  #ends: TopicEnds | undefined
+  #topicId: string | null = null
   #isCatchingUp = false
   #search = new AbortController()
 
@@ -132,13 +133,18 @@ export class Reader {
     this.#search.abort()
   }
 
+  /** True if these are the ends of another topic with the same name. Its offsets mean other records. */
+  isReplacedBy(ends: TopicEnds | undefined): boolean {
+    return ends !== undefined && this.#topicId !== null && ends.topicId !== this.#topicId
+  }
+
   /** How many committed offsets are newer than what was read. */
-  behind(ends: readonly PartitionEnds[]): number {
+  behind(ends: TopicEnds | undefined): number {
     return sizeOf(this.#newRanges(ends))
   }
 
-  /** Reads up to these high watermarks, and retries until it has. An empty list stops following. */
-  async follow(ends: readonly PartitionEnds[]): Promise<void> {
+  /** Reads up to these high watermarks, and retries until it has. Without any, it stops following. */
+  async follow(ends?: TopicEnds): Promise<void> {
     this.#ends = ends
     if (this.#isCatchingUp) return
     this.#isCatchingUp = true
@@ -168,7 +174,9 @@ export class Reader {
         ? { kind: 'start' }
         : { kind: 'time', timestampMs: filter.sinceMs }
     const from = chosen.kind === 'end' || chosen.kind === 'start' ? oldest : chosen
-    const ranges = await this.#source.read('ranges', { topic, partition: only, from }, signal)
+    const query = { topic, partition: only, from }
+    const { topicId, ranges } = await this.#source.read('ranges', query, signal)
+    this.#topicId = topicId
     for (const { partition, to } of ranges) this.#tail.set(partition, to)
     return ranges.filter((it) => it.from < it.to)
   }
@@ -210,9 +218,9 @@ export class Reader {
   }
 
   /** The largest first. A partition that was unknown at the start is read from its beginning. */
-  #newRanges(ends: readonly PartitionEnds[]): Range[] {
-    if (this.#backlog === null) return []
-    return ends
+  #newRanges(ends: TopicEnds | undefined): Range[] {
+    if (this.#backlog === null || ends === undefined || this.isReplacedBy(ends)) return []
+    return ends.partitions
       .map(({ partition, highWatermark }) => ({
         partition,
         from: this.#tail.get(partition) ?? 0,

@@ -2,9 +2,9 @@
 import { FlushButton } from '../parts/actions.tsx'
 import { AllDisksLost } from '../parts/all-disks.tsx'
 import { Chart } from '../parts/chart.tsx'
-import { ParamInput, Search } from '../parts/controls.tsx'
+import { IfNumbers, ParamInput, Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
-import { Lead, Loaded, Unknown } from '../parts/text.tsx'
+import { Current, Lead, Loaded, Unknown } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
 import type { Exposure } from '../state/contract.ts'
 import { count, domainName, loss, number } from '../state/format.ts'
@@ -14,12 +14,11 @@ import { href, useListQuery, useNumberParam } from '../state/route.ts'
 
 export function ExposurePanel() {
   const live = useLive('exposure', { ...useListQuery(), disks: useNumberParam('disks') || null })
-  const sentence = exposureSentence(live.value)
   return (
-    <Loaded live={live} title="Exposure">
+    <Loaded live={live} title="Exposure" keepsFrame>
       {(exposure) => (
         <>
-          <Lead title={sentence}>
+          <Lead title={exposureSentence(exposure)}>
             <ExposureMeaning />
             <Unknown reasons={exposure.unknown.map((it) => `${it}. Its disk is not counted`)} />
             <FlushButton />
@@ -106,21 +105,25 @@ function ByPartition({ partitions, onFewerDisks }: Exposure) {
           label="Disks wanted (default: min.insync.replicas)"
         />
       </div>
-      <Table
-        label="Exposed partitions"
-        rows={partitions.rows}
-        keyOf={(it) => `${it.topic} ${it.partition}`}
-        empty="No partition found with records on too few disks."
-        columns={[
-          ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
-          ['Partition', (it) => it.partition, 'number', 'partition'],
-          ['High watermark', (it) => number(it.highWatermark), 'number', 'watermark'],
-          ['On no disk', (it) => number(it.onNoDisk), 'number', 'no-disk'],
-          ['Disks wanted', (it) => it.disks, 'number', 'disks'],
-          ['On too few disks', (it) => number(it.onFewerDisks), 'number', 'few-disks'],
-        ]}
-      />
-      <More total={partitions.total} />
+      <IfNumbers names={['disks']}>
+        <Current>
+          <Table
+            label="Exposed partitions"
+            rows={partitions.rows}
+            keyOf={(it) => `${it.topic} ${it.partition}`}
+            empty="No partition found with records on too few disks."
+            columns={[
+              ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+              ['Partition', (it) => it.partition, 'number', 'partition'],
+              ['High watermark', (it) => number(it.highWatermark), 'number', 'watermark'],
+              ['On no disk', (it) => number(it.onNoDisk), 'number', 'no-disk'],
+              ['Disks wanted', (it) => it.disks, 'number', 'disks'],
+              ['On too few disks', (it) => number(it.onFewerDisks), 'number', 'few-disks'],
+            ]}
+          />
+          <More total={partitions.total} />
+        </Current>
+      </IfNumbers>
     </>
   )
 }

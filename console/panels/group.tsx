@@ -5,7 +5,7 @@ import { Chart } from '../parts/chart.tsx'
 import { Search } from '../parts/controls.tsx'
 import { LagChart } from '../parts/last-hour.tsx'
 import { More, Table } from '../parts/table.tsx'
-import { Lead, Loaded, Mark } from '../parts/text.tsx'
+import { Current, Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
 import type { Group, GroupMember, GroupPartition, Place } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
@@ -22,7 +22,7 @@ export function GroupPanel() {
   const group = useParam('group')
   const live = useLive('group', { ...useListQuery(), group })
   return (
-    <Loaded live={live} title="Group">
+    <Loaded live={live} title="Group" keepsFrame>
       {(value) => <Details group={group} {...value} />}
     </Loaded>
   )
@@ -191,53 +191,55 @@ function Partitions({
       <div class="controls">
         <Search label="Search topics" />
       </div>
-      <Table
-        label="Partitions"
-        rows={partitions.rows}
-        empty={queue ? 'No start offset found.' : 'No committed offset found.'}
-        columns={[
-          ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
-          ['Partition', (it) => it.partition, 'number', 'partition'],
-          [
-            queue ? 'Done below' : 'Reads next',
-            (it) => {
-              const next = nextOf(it)
-              const text = it.committed === null ? none : number(it.committed)
-              return next ? <RecordLink {...next}>{text}</RecordLink> : text
-            },
-            'number',
-            'committed',
-          ],
-          ['High watermark', (it) => number(it.end), 'number', 'end'],
-          [
-            queue ? 'Backlog' : 'Lag',
-            (it) => (it.committed === null && it.end === 0 ? '–' : number(it.lag)),
-            'number',
-            'lag',
-          ],
-          ...(queue ? deliveryColumns(jobQueue !== null) : []),
-          !queue && ['Consumer', (it) => it.clientId ?? '–', 'code', 'consumer'],
-          partitions.rows.some((it) => it.problem) && [
-            'Problem',
-            (it) => it.problem && <Mark tone="warn">{it.problem}</Mark>,
-          ],
-          onSkip !== null && [
-            'Next record',
-            (it) => {
-              const next = nextOf(it)
-              const label = `Skip the next record of ${it.topic}-${it.partition}`
-              return (
-                next && (
-                  <button class="link" aria-label={label} onClick={() => onSkip(next)}>
-                    Skip…
-                  </button>
+      <Current>
+        <Table
+          label="Partitions"
+          rows={partitions.rows}
+          empty={queue ? 'No start offset found.' : 'No committed offset found.'}
+          columns={[
+            ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+            ['Partition', (it) => it.partition, 'number', 'partition'],
+            [
+              queue ? 'Done below' : 'Reads next',
+              (it) => {
+                const next = nextOf(it)
+                const text = it.committed === null ? none : number(it.committed)
+                return next ? <RecordLink {...next}>{text}</RecordLink> : text
+              },
+              'number',
+              'committed',
+            ],
+            ['High watermark', (it) => number(it.end), 'number', 'end'],
+            [
+              queue ? 'Backlog' : 'Lag',
+              (it) => (it.committed === null && it.end === 0 ? '–' : number(it.lag)),
+              'number',
+              'lag',
+            ],
+            ...(queue ? deliveryColumns(jobQueue !== null) : []),
+            !queue && ['Consumer', (it) => it.clientId ?? '–', 'code', 'consumer'],
+            partitions.rows.some((it) => it.problem) && [
+              'Problem',
+              (it) => it.problem && <Mark tone="warn">{it.problem}</Mark>,
+            ],
+            onSkip !== null && [
+              'Next record',
+              (it) => {
+                const next = nextOf(it)
+                const label = `Skip the next record of ${it.topic}-${it.partition}`
+                return (
+                  next && (
+                    <button class="link" aria-label={label} onClick={() => onSkip(next)}>
+                      Skip…
+                    </button>
+                  )
                 )
-              )
-            },
-          ],
-        ]}
-      />
-      <More total={partitions.total} />
+              },
+            ],
+          ]}
+        />
+        <More total={partitions.total} />
+      </Current>
     </>
   )
 }

@@ -12,7 +12,7 @@ import { ask, change, useTask } from '../state/calls.ts'
 import type { Done, TopicPlan, TopicSize } from '../state/contract.ts'
 import { count, size } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
-import { href, useParam } from '../state/route.ts'
+import { href, useNumberParam } from '../state/route.ts'
 
 const PURGED = {
   end: 'all records',
@@ -80,10 +80,9 @@ function AddPartitions({ topic, partitions }: OfTopic & { partitions: number }) 
 
 function Purge({ topic }: OfTopic) {
   const before = usePosition()
-  // Not `useNumberParam`: a wrong number must be refused, and not be taken for all partitions.
-  const only = useParam('partition')
+  const partition = useNumberParam('partition')
   const [preview, dialog] = usePreview(
-    () => ask('planPurge', { topic, partition: only === '' ? null : Number(only), before }),
+    () => ask('planPurge', { topic, partition, before }),
     ({ topicId, cuts, sentences }, close) => (
       <Confirm
         title={`Purge ${topic}`}

@@ -1,14 +1,17 @@
 /** One node: what it leads, its traffic, its log directories and its replicas. */
 import { Search } from '../parts/controls.tsx'
 import { TrafficCharts } from '../parts/last-hour.tsx'
+import { ReplicaState } from '../parts/log.tsx'
+import { ServiceMark, serviceTone } from '../parts/service.tsx'
 import { StartAgain } from '../parts/start-again.tsx'
 import { More, Table } from '../parts/table.tsx'
-import { Lead, Loaded, Mark, Unknown } from '../parts/text.tsx'
+import { Current, Lead, Loaded, Unknown } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
 import type { NodeReplicas, NodeRow } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
 import { session, useLive } from '../state/live.ts'
 import { useListQuery, useNumberParam } from '../state/route.ts'
+import { serviceSentence } from '../state/service.ts'
 import { useStore } from '../state/store.ts'
 import { dirState } from './nodes.tsx'
 
@@ -31,7 +34,11 @@ export function NodePanel() {
 
 function Broker({ node }: { node: NodeRow }) {
   return (
-    <Loaded live={useLive('nodeReplicas', { ...useListQuery(), node: node.id })} title="Node">
+    <Loaded
+      live={useLive('nodeReplicas', { ...useListQuery(), node: node.id })}
+      title="Node"
+      keepsFrame
+    >
       {(replicas) => (
         <>
           <Headline node={node} {...replicas} />
@@ -46,7 +53,7 @@ function Broker({ node }: { node: NodeRow }) {
 
 type Props = NodeReplicas & { node: NodeRow }
 
-function Headline({ node, replicaCount, leads, outOfSync }: Props) {
+function Headline({ node, replicaCount, leads, outOfSync, service }: Props) {
   const { id, state, roles, address, rack, version } = node
   const isDown = state === 'down'
   const replicas = count(replicaCount, 'replica')
@@ -54,7 +61,8 @@ function Headline({ node, replicaCount, leads, outOfSync }: Props) {
     ? `Node ${id} is down. It has ${replicas}.`
     : `Node ${id} has ${replicas} and leads ${number(leads)}.${outOfSync > 0 ? ` Out of sync: ${number(outOfSync)}.` : ''}`
   return (
-    <Lead title={title} tone={isDown ? 'bad' : outOfSync > 0 ? 'warn' : 'calm'}>
+    <Lead title={title} tone={isDown ? 'bad' : serviceTone(service)}>
+      {serviceTone(service) !== 'calm' && <p>{serviceSentence(service)}</p>}
       <StartAgain nodes={isDown ? [id] : []} />
       <p class="soft">
         Roles: {roles.join(', ')}. Address: <code>{address}</code>. Rack: {rack ?? '–'}. Version:{' '}
@@ -100,32 +108,40 @@ function Replicas({ node, logDirs, rows, total }: Props) {
       <div class="controls">
         <Search label="Search replicas" />
       </div>
-      <Table
-        label="Replicas"
-        rows={rows}
-        keyOf={(it) => `${it.topic}-${it.partition}`}
-        empty="No replica found."
-        columns={[
-          ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
-          ['Partition', (it) => it.partition, 'number', 'partition'],
-          [
-            'Role',
-            ({ role }) => (role === 'out of sync' ? <Mark tone="warn">{role}</Mark> : role),
-            'word',
-            'role',
-          ],
-          ['Size', (it) => size(it.sizeBytes), 'number', 'size'],
-          Math.max(node.logDirs.length, logDirs?.length ?? 0) > 1 && [
-            'Log directory',
-            ({ logDir, movesTo, sizeBytes }) =>
-              (logDir ?? (sizeBytes === null ? 'unknown' : '–')) +
-              (movesTo ? `, moving to ${movesTo}` : ''),
-            'code',
-            'dir',
-          ],
-        ]}
-      />
-      <More total={total} />
+      <Current>
+        <Table
+          label="Replicas"
+          rows={rows}
+          keyOf={(it) => `${it.topic}-${it.partition}`}
+          empty="No replica found."
+          columns={[
+            ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+            ['Partition', (it) => it.partition, 'number', 'partition'],
+            [
+              'Role',
+              ({ role }) =>
+                role === 'out of sync' || role === 'down' ? <ReplicaState state={role} /> : role,
+              'word',
+              'role',
+            ],
+            rows.some(({ service }) => service !== 'whole') && [
+              'State of the partition',
+              (it) => <ServiceMark {...it} />,
+              'word',
+            ],
+            ['Size', (it) => size(it.sizeBytes), 'number', 'size'],
+            Math.max(node.logDirs.length, logDirs?.length ?? 0) > 1 && [
+              'Log directory',
+              ({ logDir, movesTo, sizeBytes }) =>
+                (logDir ?? (sizeBytes === null ? 'unknown' : '–')) +
+                (movesTo ? `, moving to ${movesTo}` : ''),
+              'code',
+              'dir',
+            ],
+          ]}
+        />
+        <More total={total} />
+      </Current>
     </>
   )
 }

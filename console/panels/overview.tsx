@@ -4,12 +4,13 @@ import { AllDisksLost } from '../parts/all-disks.tsx'
 import { TrafficCharts } from '../parts/last-hour.tsx'
 import { StartAgain } from '../parts/start-again.tsx'
 import { Table } from '../parts/table.tsx'
-import { Lead, Loaded, Mark, Problem, Unknown } from '../parts/text.tsx'
+import { Lead, Loaded, Mark, Problem, Time, Unknown } from '../parts/text.tsx'
 import { ask, useTask } from '../state/calls.ts'
-import type { Exposure, Findings } from '../state/contract.ts'
+import type { Exposure, Findings, Outage } from '../state/contract.ts'
 import { downText, number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href } from '../state/route.ts'
+import { outageSentences } from '../state/service.ts'
 import { ExposureChart, ExposureMeaning, exposureSentence } from './exposure.tsx'
 import { NodeTable } from './nodes.tsx'
 import { StalledGroups } from './stalled-groups.tsx'
@@ -21,13 +22,36 @@ export function Overview() {
   const findings = useLive('findings', {})
   const exposure = useLive('exposure', { search: '', limit: 1, disks: null })
   const nodes = useLive('nodes', {})
+  const outage = useLive('outage', {}).value
+  // Whichever view knows it first, so that the headline never lags the table below it.
+  const inTable = nodes.value?.filter(({ state }) => state === 'down').map(({ id }) => id) ?? []
+  const downNodes = [...new Set([...inTable, ...(outage?.downNodes ?? [])])].sort((a, b) => a - b)
   const stopped = useLive('stoppedLogs', {})
   const hasStoppedLog = Boolean(stopped.value?.rows.length)
   return (
     <>
-      <Loaded live={findings} title="Overview">
-        {(value) => <Headline {...value} exposure={exposure.value} hasStoppedLog={hasStoppedLog} />}
-      </Loaded>
+      {downNodes.length > 0 ? (
+        <Lead title={`${downText(downNodes)}.`} tone="bad">
+          {outage?.downNodes.length === downNodes.length && <WhatWorks outage={outage} />}
+          <p>
+            <strong>Remedy:</strong> Start node {downNodes.join(' and node ')}.
+          </p>
+          <StartAgain nodes={downNodes} />
+          <p>{exposureSentence(exposure.value)}</p>
+          <FlushButton />
+        </Lead>
+      ) : (
+        <Loaded live={findings} title="Overview">
+          {(value) => (
+            <Headline
+              {...value}
+              outage={outage}
+              exposure={exposure.value}
+              hasStoppedLog={hasStoppedLog}
+            />
+          )}
+        </Loaded>
+      )}
       <StoppedLogs {...stopped} />
       <StalledGroups />
       <p>
@@ -56,14 +80,27 @@ export function Overview() {
   )
 }
 
+function WhatWorks({ outage }: { outage: Outage }) {
+  return (
+    <p>
+      {outageSentences(outage).flatMap((it, index) => (index === 0 ? it : [<br />, it]))} See{' '}
+      <a href={href('topics')}>each topic</a>.
+    </p>
+  )
+}
+
 function Headline({
   findings: [worst],
-  downNodes,
+  outage,
   exposure,
   hasStoppedLog,
-}: Findings & { exposure: Exposure | undefined; hasStoppedLog: boolean }) {
+}: Findings & {
+  outage: Outage | undefined
+  exposure: Exposure | undefined
+  hasStoppedLog: boolean
+}) {
   const sentence = exposureSentence(exposure)
-  if (hasStoppedLog && downNodes.length === 0 && worst?.severity !== 'critical') {
+  if (hasStoppedLog && worst?.severity !== 'critical') {
     return (
       <Lead title="A state machine has stopped." tone="bad">
         <p>{sentence}</p>
@@ -79,15 +116,13 @@ function Headline({
       </Lead>
     )
   }
-  const isDown = downNodes.length > 0
-  const remedy = isDown ? `Start node ${downNodes.join(' and node ')}` : worst.advice
   return (
-    <Lead title={`${isDown ? downText(downNodes) : worst.problem}.`} tone={TONES[worst.severity]}>
-      {!isDown && <p class="mono">{evidenceText(worst)}</p>}
+    <Lead title={`${worst.problem}.`} tone={TONES[worst.severity]}>
+      <p class="mono">{evidenceText(worst)}</p>
+      {outage && worst.severity === 'critical' && <WhatWorks outage={outage} />}
       <p>
-        <strong>Remedy:</strong> {remedy}.
+        <strong>Remedy:</strong> {worst.advice}.
       </p>
-      <StartAgain nodes={downNodes} />
       <p>{sentence}</p>
       <FlushButton />
     </Lead>
@@ -118,7 +153,7 @@ function FindingTable({ label, findings, unknown }: Findings & { label: string }
 }
 
 function Doctor() {
-  const task = useTask<Findings>()
+  const task = useTask<Findings & { atMs: number }>()
   return (
     <>
       <p class="soft">
@@ -126,7 +161,7 @@ function Doctor() {
         <button
           class="link"
           aria-disabled={task.isBusy}
-          onClick={() => task.run(() => ask('doctor', {}))}
+          onClick={() => task.run(async () => ({ ...(await ask('doctor', {})), atMs: Date.now() }))}
         >
           Check groups and records too
         </button>
@@ -136,7 +171,9 @@ function Doctor() {
       <div aria-live="polite">
         {task.result && (
           <>
-            <h2>Result of the full check</h2>
+            <h2>
+              Result of the full check at <Time ms={task.result.atMs} />
+            </h2>
             <FindingTable label="Full check" {...task.result} />
           </>
         )}

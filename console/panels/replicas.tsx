@@ -4,27 +4,31 @@ import { FlushButton } from '../parts/actions.tsx'
 import { Search } from '../parts/controls.tsx'
 import { TrafficCharts } from '../parts/last-hour.tsx'
 import { Legend, ReplicaBar, ReplicaState, Verdict } from '../parts/log.tsx'
+import { ServiceMark, serviceTone } from '../parts/service.tsx'
 import { More, Table } from '../parts/table.tsx'
-import { Lead, Loaded } from '../parts/text.tsx'
+import { Current, Lead, Loaded } from '../parts/text.tsx'
 import type { OfTopic } from '../parts/topic-frame.tsx'
-import type { PartitionReplicas, Replica } from '../state/contract.ts'
+import type { PartitionReplicas, Replica, TopicReplicas } from '../state/contract.ts'
 import { number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href, useListQuery } from '../state/route.ts'
+import { serviceSentence } from '../state/service.ts'
 
-type Row = PartitionReplicas & { replica: Replica }
+type Partitions = TopicReplicas['partitions']['rows']
+type Row = Partitions[number] & { replica: Replica }
 
 export function Replicas({ topic }: OfTopic) {
   return (
-    <Loaded live={useLive('replicas', { ...useListQuery(), topic })} title="Replicas">
-      {({ minInSync, flushBeforeAck, survival, partitions }) => (
+    <Loaded live={useLive('replicas', { ...useListQuery(), topic })} title="Replicas" keepsFrame>
+      {({ minInSync, flushBeforeAck, survival, service, partitions }) => (
         <>
           <Lead
-            title={`acks=all is answered when every replica in sync has the record ${flushBeforeAck ? 'on disk' : 'in memory'}.`}
+            title={serviceSentence(service) || ackSentence(flushBeforeAck)}
+            tone={serviceTone(service)}
           >
             <p>
-              At least {minInSync} must be in sync. What becomes of a record that was just
-              acknowledged:
+              At least {minInSync} must be in sync for acks=all. What becomes of a record that was
+              just acknowledged:
             </p>
             <ul class="legend">
               {survival.map((it) => (
@@ -42,8 +46,10 @@ export function Replicas({ topic }: OfTopic) {
             <FlushButton topic={topic} />
           </div>
           <Legend />
-          <Bars topic={topic} partitions={partitions.rows} />
-          <More total={partitions.total} />
+          <Current>
+            <Bars topic={topic} partitions={partitions.rows} />
+            <More total={partitions.total} />
+          </Current>
           <p class="soft">
             Each figure is the offset of the first record that is not included. The log end counts
             what a node has, the durable end what is on its disk, the high watermark what is
@@ -54,6 +60,10 @@ export function Replicas({ topic }: OfTopic) {
       )}
     </Loaded>
   )
+}
+
+function ackSentence(flushBeforeAck: boolean): string {
+  return `acks=all is answered when every replica in sync has the record ${flushBeforeAck ? 'on disk' : 'in memory'}.`
 }
 
 function endOf({ replicas, highWatermark }: PartitionReplicas): number {
@@ -71,7 +81,7 @@ function useSpan(rows: readonly Row[]): number {
   return span.current
 }
 
-function Bars({ topic, partitions }: OfTopic & { partitions: readonly PartitionReplicas[] }) {
+function Bars({ topic, partitions }: OfTopic & { partitions: Partitions }) {
   const rows = partitions.flatMap((it) => it.replicas.map((replica) => ({ ...it, replica })))
   const span = useSpan(rows)
   const isFirst = (row: Row): boolean => row.replica === row.replicas[0]
@@ -104,6 +114,11 @@ function Bars({ topic, partitions }: OfTopic & { partitions: readonly PartitionR
           (it) => <span class={isFirst(it) ? 'mono' : 'unseen'}>{it.partition}</span>,
           undefined,
           'partition',
+        ],
+        partitions.some(({ service }) => service === 'offline' || service === 'readOnly') && [
+          'Reads and writes',
+          (it) => isFirst(it) && <ServiceMark {...it} />,
+          'word',
         ],
         [
           'Node',

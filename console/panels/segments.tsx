@@ -1,20 +1,25 @@
 /** The files of one replica, and how much of each is in the page cache. */
-import { ParamInput, Select } from '../parts/controls.tsx'
+import { IfNumbers, ParamInput, Select } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Problem, Time } from '../parts/text.tsx'
 import type { OfTopic } from '../parts/topic-frame.tsx'
 import type { LogFiles, Segment } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
-import { setParams, useListQuery, useNumberParam } from '../state/route.ts'
+import { setParams, useListQuery, useNumberParam, useParam } from '../state/route.ts'
+import { whyNoNumber } from '../state/whole-number.ts'
 
 export function SegmentsPanel({ topic }: OfTopic) {
   const partition = useNumberParam('partition') ?? 0
   const node = useNumberParam('node')
   const segment = useNumberParam('open')
   const { limit, order } = useListQuery()
-  const live = useLive('segments', { topic, partition, node, segment, limit, order })
-  const value = live.error ? undefined : live.value
+  const query = { topic, partition, node, limit, order }
+  // Apart, so that the list of files stays while another is chosen.
+  const live = useLive('segments', { ...query, segment: null })
+  const chosen = useLive('segments', { ...query, segment })
+  const isRefused = whyNoNumber(useParam('partition')) !== null
+  const value = live.error || isRefused ? undefined : live.value
   const files = value?.log?.segments.total ?? 0
   const state =
     files === 0
@@ -41,18 +46,20 @@ export function SegmentsPanel({ topic }: OfTopic) {
           ]}
         />
       </div>
-      <Loaded live={live}>
-        {({ log }) =>
-          log?.segments.total ? (
-            <>
-              <Files log={log} open={segment} />
-              <Contents {...log} />
-            </>
-          ) : (
-            <p class="soft">The first record creates the first file.</p>
-          )
-        }
-      </Loaded>
+      <IfNumbers names={['partition']}>
+        <Loaded live={live}>
+          {({ log }) =>
+            log?.segments.total ? (
+              <>
+                <Files log={log} open={segment} />
+                <Loaded live={chosen}>{(it) => <>{it.log && <Contents {...it.log} />}</>}</Loaded>
+              </>
+            ) : (
+              <p class="soft">The first record creates the first file.</p>
+            )
+          }
+        </Loaded>
+      </IfNumbers>
     </>
   )
 }

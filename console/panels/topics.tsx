@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks'
 import { IfAllowed } from '../parts/actions.tsx'
 import { Dialog, Search, Tick } from '../parts/controls.tsx'
+import { ServiceMark } from '../parts/service.tsx'
 import { written } from '../parts/setting-value.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
-import { Lead, Loaded, Mark } from '../parts/text.tsx'
+import { Lead, Loaded } from '../parts/text.tsx'
 import { OwnerLink, TopicLink } from '../parts/topic-frame.tsx'
 import type { TopicRow } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
@@ -14,7 +15,7 @@ import { CreateTopic } from './create-topic.tsx'
 
 const COLUMNS: Array<Column<TopicRow>> = [
   ['Topic', (it) => <Name {...it} />, undefined, 'topic'],
-  ['State', (it) => <State {...it} />, 'word', 'state'],
+  ['State', (it) => <ServiceMark {...it} />, undefined, 'state'],
   ['Partitions', (it) => number(it.partitions), 'number', 'partitions'],
   ['Replicas', (it) => [...new Set(it.replicas)].join(' to '), 'number', 'replicas'],
   ['Records, at most', (it) => number(it.size?.records ?? null), 'number', 'records'],
@@ -111,15 +112,5 @@ function Name({ topic, owner, folded }: TopicRow) {
         ))}
       </details>
     </>
-  )
-}
-
-function State({ offline, underReplicated }: TopicRow) {
-  if (offline > 0) return <Mark tone="bad">{count(offline, 'partition')} offline</Mark>
-  if (underReplicated === 0) return <Mark tone="calm">in sync</Mark>
-  return (
-    <Mark tone="warn">
-      {count(underReplicated, 'partition lacks', 'partitions lack')} a replica
-    </Mark>
   )
 }

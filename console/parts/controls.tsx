@@ -1,9 +1,11 @@
 /** Form controls. All are native elements, so the keyboard and screen readers work by themselves. */
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { setParams, useParam } from '../state/route.ts'
+import { setParams, useParam, useParams } from '../state/route.ts'
+import { whyNoNumber } from '../state/whole-number.ts'
+import { Problem } from './text.tsx'
 import type { Parent } from './text.tsx'
 
-const TYPING_PAUSE_MS = 250
+export const TYPING_PAUSE_MS = 250
 
 interface Control<T> {
   label: string
@@ -31,11 +33,16 @@ export function Input({
   placeholder = '',
   onCommit,
 }: Control<string> & { type?: InputType; placeholder?: string; onCommit?: () => void }) {
-  const kind = { type, min: type === 'number' ? 0 : undefined } as { type: 'text' }
+  // A browser's own field for numbers takes `1e3`, and gives no text at all for `1,000`.
+  const isNumber = type === 'number'
+  const kind = (isNumber ? { inputMode: 'numeric' } : { type }) as { type: 'text' }
+  const problem = isNumber ? whyNoNumber(value) : null
   return (
     <Field label={label}>
       <input
         {...kind}
+        ref={(input) => input?.setCustomValidity(problem ?? '')}
+        aria-invalid={problem !== null}
         value={value}
         placeholder={placeholder}
         spellcheck={false}
@@ -71,6 +78,13 @@ export function ParamInput({
     if (draft !== null) setParams({ [name]: draft })
   }
   return <Input {...rest} value={draft ?? value} onChange={setDraft} onCommit={commit} />
+}
+
+/** Renders its children unless one of these parameters of the address is no whole number. */
+export function IfNumbers({ names, children }: Parent & { names: readonly string[] }) {
+  const params = useParams()
+  const problem = names.map((name) => whyNoNumber(params.get(name) ?? '')).find(Boolean)
+  return problem ? <Problem text={`${problem}.`} /> : <>{children}</>
 }
 
 export function Search({ label }: { label: string }) {

@@ -70,6 +70,7 @@ export function TimeInput({ name, label, isOptional }: TimeProps) {
         ref={input}
         type="datetime-local"
         step={1}
+        required={!isOptional}
         onChange={(event) => take(event.currentTarget.value)}
       />
     </Field>

@@ -1,10 +1,11 @@
 /** A setting's value as people write it, such as `7d` or `1GiB`, with Kafka's exact figure beside it. */
-import { plainSetting, readableSetting, unitOfSetting } from '../state/contract.ts'
+import { lacksUnit, plainSetting, readableSetting, unitOfSetting } from '../state/contract.ts'
 import { Input } from './controls.tsx'
 
 /** The form that is easiest to read and can be typed in again. */
 export function written(key: string, value: string): string {
-  return readableSetting(key, value) ?? value
+  const unit = key.endsWith('.ms') ? 'ms' : 'B'
+  return readableSetting(key, value) ?? (lacksUnit(key, value) ? value + unit : value)
 }
 
 /** The value in Kafka's form. Text that cannot be converted stays as it is. */
@@ -32,15 +33,12 @@ export function SettingValue({ name, value }: { name: string; value: string | nu
 export function SettingInput({ name, ...input }: { name: string } & Parameters<typeof Input>[0]) {
   const unit = unitOfSetting(name)
   const figure = exact(name, input.value)
+  const isFigure = /^\d+$/.test(figure) && !lacksUnit(name, input.value)
   const example = unit === 'bytes' ? '100MB or 1GiB' : '30m or 7d'
   return (
     <div class="with-unit">
       <Input {...input} />
-      {unit && (
-        <span class="soft">
-          {/^\d+$/.test(figure) ? `= ${figure} ${unit}` : `such as ${example}`}
-        </span>
-      )}
+      {unit && <span class="soft">{isFigure ? `= ${figure} ${unit}` : `such as ${example}`}</span>}
     </div>
   )
 }

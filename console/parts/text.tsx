@@ -1,5 +1,7 @@
 /** Headings, marks and messages that every panel uses. */
+import { createContext } from 'preact'
 import type { ComponentChildren, VNode } from 'preact'
+import { useContext } from 'preact/hooks'
 import type { Live } from '../state/live.ts'
 
 export type Tone = 'calm' | 'warn' | 'bad'
@@ -43,33 +45,49 @@ export function Unknown({ reasons }: { reasons: readonly string[] }) {
   )
 }
 
-/** Renders a live view once it has arrived. Until then, `title` is the panel's heading. */
-export function Loaded<T>({
-  live,
-  title,
-  children,
-}: {
-  live: Live<T>
-  title?: string
-  children: (value: T) => VNode
-}) {
-  const { value, error } = live
-  if (value !== undefined) {
-    return (
-      <>
-        <Problem text={error && `${error}. The figures below are old.`} />
-        {children(value)}
-      </>
-    )
-  }
-  const state = error ? (
-    <Problem text={error} />
-  ) : (
+export function Asking() {
+  return (
     <p class="soft" aria-busy="true">
       Asking the cluster…
     </p>
   )
+}
+
+/** True below a {@link Loaded} that renders the answer to an earlier question. */
+const IsEarlier = createContext(false)
+
+/** Renders a live view once it has arrived. Until then, `title` is the panel's heading. */
+export function Loaded<T>({
+  live,
+  title,
+  keepsFrame = false,
+  children,
+}: {
+  live: Live<T>
+  title?: string
+  /**
+   * The children have the controls of the query, so they stay while it changes. All that depends on
+   * the query must be in {@link Current}.
+   */
+  keepsFrame?: boolean
+  children: (value: T) => VNode
+}) {
+  const { value = keepsFrame && !live.error ? live.earlier : undefined, error } = live
+  if (value !== undefined) {
+    return (
+      <IsEarlier.Provider value={live.value === undefined}>
+        <Problem text={error && `${error}. The figures below are old.`} />
+        {children(value)}
+      </IsEarlier.Provider>
+    )
+  }
+  const state = error ? <Problem text={error} /> : <Asking />
   return title ? <Lead title={title}>{state}</Lead> : state
+}
+
+/** Renders its children only for the answer to the present question. */
+export function Current({ children }: Parent) {
+  return useContext(IsEarlier) ? <Asking /> : <>{children}</>
 }
 
 /** Local time, with the date unless it is today, and UTC on hover. */

@@ -6,6 +6,7 @@ import { session, useLive } from '../state/live.ts'
 import { href, useListQuery, usePage, useParam } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import { Search } from './controls.tsx'
+import { ServiceMark, ServiceNote } from './service.tsx'
 import { More, Table } from './table.tsx'
 import { Lead, Loaded } from './text.tsx'
 import type { Parent } from './text.tsx'
@@ -69,6 +70,7 @@ export function TopicFrame({ topic, children }: OfTopic & Parent) {
     return (
       <>
         <TopicTabs topic={topic} />
+        {page !== 'replicas' && <ServiceNote topics={[topic]} />}
         {children}
       </>
     )
@@ -116,9 +118,15 @@ function TopicChooser() {
             <Table
               label="Topics"
               rows={rows}
-              keyOf={String}
+              keyOf={(it) => it.topic}
               columns={[
-                ['Topic', (topic) => <TopicLink topic={topic} page={page} />, undefined, 'topic'],
+                [
+                  'Topic',
+                  ({ topic }) => <TopicLink topic={topic} page={page} />,
+                  undefined,
+                  'topic',
+                ],
+                ['State', (it) => <ServiceMark {...it} />],
               ]}
               empty={
                 <>

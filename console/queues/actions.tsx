@@ -6,11 +6,14 @@ import { change } from '../state/calls.ts'
 import type { Done, JobQueueDetail, ListedJob } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { href } from '../state/route.ts'
+import { sourcesText } from './state.ts'
+
+export type JobAction = 'run' | 'cancel' | 'retry' | 'delete'
 
 /** What the user is about to do. `dead` and `ends` are those of the moment of the click. */
 export type Action =
   | { kind: 'pause' | 'resume' | 'cancelAll' | 'deleteQueue' }
-  | { kind: 'cancel' | 'retry' | 'delete'; job: ListedJob }
+  | { kind: JobAction; job: ListedJob }
   | { kind: 'retryAll' | 'deleteAll'; dead: number; ends: number[] }
   | { kind: 'runSchedule' | 'removeSchedule'; name: string }
 
@@ -112,20 +115,23 @@ function questionOf(action: Action, detail: JobQueueDetail): Question {
         isHarmless: true,
       }
     case 'cancelAll':
-      return {
-        action: 'Cancel all jobs',
-        consequence: `Each waiting or delayed job ${IS_LOST} That includes those that are added until you confirm. Running jobs, dead letters and schedules stay.`,
-        run: () => change('cancelAllJobs', { queue }),
-        name: queue,
-      }
+      return aboutEmptying(detail)
     case 'deleteQueue':
       return aboutDeletion(detail)
   }
 }
 
-function aboutJob(queue: string, kind: 'cancel' | 'retry' | 'delete', job: ListedJob): Question {
+function aboutJob(queue: string, kind: JobAction, job: ListedJob): Question {
   const { id, origin, token } = job
   const sentence = (text: string) => ['Job ', <code>{id}</code>, ` ${text}`]
+  if (kind === 'run') {
+    return {
+      action: 'Run the job now',
+      consequence: sentence('becomes due now, and keeps its id, headers and attempts.'),
+      run: () => change('runJob', { queue, id }),
+      isHarmless: true,
+    }
+  }
   if (kind === 'cancel') {
     return {
       action: 'Cancel the job',
@@ -139,6 +145,22 @@ function aboutJob(queue: string, kind: 'cancel' | 'retry' | 'delete', job: Liste
     consequence: sentence(isRetry ? RUNS_AGAIN : IS_LOST),
     run: () => change(isRetry ? 'retryLetters' : 'deleteLetters', { queue, id, origin, ends: [] }),
     isHarmless: isRetry,
+  }
+}
+
+function aboutEmptying(detail: JobQueueDetail): Question {
+  const { queue, waiting, delayed, sources } = detail
+  const kept = sources.reduce((sum, it) => sum + it.waiting, 0)
+  const own = waiting === null ? null : Math.max(0, waiting - kept)
+  return {
+    action: 'Cancel all jobs',
+    consequence: `Each waiting or delayed job ${IS_LOST} Waiting: ${number(own)}. Delayed: ${number(delayed)}. Those that are added until you confirm go too. Running jobs, dead letters and schedules stay. ${sourcesText(detail, 'cancelled')}`,
+    run: () => change('cancelAllJobs', { queue }),
+    name: queue,
+    obstacle:
+      kept > 0 && own === 0 && delayed === 0
+        ? "No job can be cancelled. To pass over the topic's records, stop the workers and move the offsets of the queue's group with 'highwater group reset-offsets'."
+        : undefined,
   }
 }
 

@@ -2,31 +2,39 @@
 import { Search } from '../parts/controls.tsx'
 import { Table } from '../parts/table.tsx'
 import { Loaded, Time } from '../parts/text.tsx'
+import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import { count, number } from '../state/format.ts'
 import { useListQuery } from '../state/route.ts'
-import { useAnswer } from './parts.tsx'
+import { SEARCH_EVERY_MS } from './parts.tsx'
 
-export function FindJob({ queue }: { queue: string }) {
+export function FindJob({ queue, changes }: { queue: string; changes: number }) {
   const { search } = useListQuery()
   return (
     <>
       <div class="controls">
         <Search label="The job's whole id" />
       </div>
-      {search !== '' && <Found key={search} queue={queue} id={search} />}
+      {search !== '' && <Found key={search} queue={queue} id={search} changes={changes} />}
     </>
   )
 }
 
-function Found({ queue, id }: { queue: string; id: string }) {
-  const live = useAnswer((query, signal) => read('job', query, signal), { queue, id }, '')
+function Found({ queue, id, changes }: { queue: string; id: string; changes: number }) {
+  const live = useAnswer(
+    (query, signal) => read('job', query, signal),
+    { queue, id },
+    { version: `${changes}`, everyMs: SEARCH_EVERY_MS },
+  )
   return (
     <Loaded live={live}>
       {({ status, history, notes }) => (
         <>
           {status === null ? (
-            <p>No state is known. Only recent jobs with an own id or from a schedule have one.</p>
+            <p>
+              No job with this id waits or is dead. Of those that run or have ended, the queue knows
+              only recent ones with an own id or from a schedule.
+            </p>
           ) : (
             <p>
               Job <code>{id}</code> is <strong>{status.state}</strong>{' '}

@@ -5,14 +5,16 @@ import { Dialog, Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Loaded, Time } from '../parts/text.tsx'
+import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import type { JobQueueDetail, JobState, ListedJob } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { session } from '../state/live.ts'
 import { useListQuery } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
-import type { OnAction } from './actions.tsx'
-import { excerpt, useAnswer, WholeValue } from './parts.tsx'
+import type { JobAction, OnAction } from './actions.tsx'
+import { excerpt, SEARCH_EVERY_MS, WholeValue } from './parts.tsx'
+import { sourcesText } from './state.ts'
 
 const CANCEL = [['Cancel', 'cancel']] as const
 
@@ -30,7 +32,7 @@ const STATES = {
     one: 'Delayed job',
     time: 'Due at',
     about: 'Jobs that wait for their time, or for their next attempt.',
-    actions: CANCEL,
+    actions: [['Run now', 'run'], ...CANCEL],
   },
   dead: {
     list: 'Dead letters',
@@ -58,15 +60,19 @@ export function Jobs(props: Props) {
   const live = useAnswer(
     (query, signal) => read('jobs', query, signal),
     { queue: detail.queue, state, search, limit },
-    // A search may read every job, so it is not repeated while the queue moves.
-    `${changes} ${search === '' && versionOf(detail, state)}`,
+    // A search may read every job, so it rests between two runs, however the queue moves.
+    search === ''
+      ? { version: `${changes} ${versionOf(detail, state)}` }
+      : { version: `${changes}`, everyMs: SEARCH_EVERY_MS },
   )
   const mayChange = useStore(session)?.noChanges === null
   const { list, about } = STATES[state]
   const total = detail[state]
   return (
     <>
-      <p class="soft">{about}</p>
+      <p class="soft">
+        {about} {state === 'waiting' && sourcesText(detail, 'listed')}
+      </p>
       <div class="controls">
         <Search label={`Search ids${state === 'dead' ? ', errors' : ''} and values`} />
         {state === 'dead' && <AllLetters {...props} />}
@@ -156,8 +162,8 @@ function AllLetters({ detail: { dead, letterEnds: ends }, onAction }: Props) {
 
 function WholeJob(props: Props & { job: ListedJob; onClose: () => void }) {
   const { state, job, onAction, onClose } = props
-  const { id, timeMs, attempts, interruptions, value, error, stack } = job
-  const act = (kind: 'cancel' | 'retry' | 'delete'): void => {
+  const { id, timeMs, attempts, interruptions, value, headers, error, stack } = job
+  const act = (kind: JobAction): void => {
     onClose()
     onAction({ kind, job })
   }
@@ -175,6 +181,22 @@ function WholeJob(props: Props & { job: ListedJob; onClose: () => void }) {
       {error !== null && [<h3>Error</h3>, <pre tabIndex={0}>{error}</pre>]}
       <h3>Value</h3>
       <WholeValue value={value} />
+      {headers.total > 0 && <h3>Headers</h3>}
+      <Table
+        label="Headers"
+        rows={headers.rows}
+        columns={[
+          ['Name', (it) => it.key, 'code'],
+          [
+            'Value',
+            (it) => (it.value ? it.value.text + (it.value.isCut ? '…' : '') : 'null'),
+            'code',
+          ],
+        ]}
+      />
+      {headers.total > headers.rows.length && (
+        <p class="soft">{number(headers.total - headers.rows.length)} more are left out.</p>
+      )}
       {stack !== null && [<h3>Stack</h3>, <pre tabIndex={0}>{stack}</pre>]}
       <IfAllowed>
         <div class="controls">

@@ -11,6 +11,7 @@ import { count, number } from '../state/format.ts'
 import { useHistory } from '../state/history.ts'
 import { session, useLive } from '../state/live.ts'
 import { href, useParam, useParams } from '../state/route.ts'
+import { isStopped } from '../state/service.ts'
 import { useStore } from '../state/store.ts'
 import { ConfirmAction } from './actions.tsx'
 import type { Action, OnAction } from './actions.tsx'
@@ -107,7 +108,7 @@ function Details(props: Props) {
       {tab === 'workers' && <Workers {...detail} />}
       {tab !== 'workers' && hidden && <p class="soft">This console cannot show them: {hidden}.</p>}
       {tab === 'schedules' && hidden === null && <Schedules {...props} />}
-      {tab === 'find' && hidden === null && <FindJob queue={queue} />}
+      {tab === 'find' && hidden === null && <FindJob queue={queue} changes={props.changes} />}
       {tab !== 'workers' && tab !== 'schedules' && tab !== 'find' && hidden === null && (
         <Jobs key={tab} state={tab} {...props} />
       )}
@@ -121,12 +122,15 @@ function countOf(detail: JobQueueDetail, tab: Exclude<Tab, 'find'>): number | nu
 }
 
 function Summary(detail: JobQueueDetail) {
-  const { queue, dead, isPaused, unknown } = detail
+  const { queue, dead, isPaused, unknown, service } = detail
   const [state, advice] = stateOf(detail)
   const letters = dead ? ` It has ${count(dead, 'dead letter')}.` : ''
   const needsLook = isPaused || lacksWorker(detail) || dead
   return (
-    <Lead title={`Queue ${queue} ${state}.${letters}`} tone={needsLook ? 'warn' : 'calm'}>
+    <Lead
+      title={`Queue ${queue} ${state}.${letters}`}
+      tone={isStopped(service) ? 'bad' : needsLook ? 'warn' : 'calm'}
+    >
       {advice && <p>{advice}</p>}
       <Unknown reasons={unknown} />
     </Lead>

@@ -1,5 +1,6 @@
 /** All job queues, with their counts and rates. */
 import { Search } from '../parts/controls.tsx'
+import { ServiceMark } from '../parts/service.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Mark } from '../parts/text.tsx'
@@ -7,12 +8,13 @@ import type { JobQueueRow, JobState, Listed } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href, useListQuery } from '../state/route.ts'
+import { isStopped } from '../state/service.ts'
 import { rateText } from './parts.tsx'
 import { lacksWorker } from './state.ts'
 
 const COLUMNS: Array<Column<JobQueueRow>> = [
   ['Queue', ({ queue }) => <a href={href('queue', { queue })}>{queue}</a>, 'name', 'queue'],
-  ['State', (it) => <State {...it} />, 'word'],
+  ['State', (it) => <State {...it} />],
   countColumn('Waiting', 'waiting'),
   countColumn('Delayed', 'delayed'),
   countColumn('Dead', 'dead'),
@@ -38,6 +40,8 @@ function countColumn(title: string, state: JobState): Column<JobQueueRow> {
 
 function State(row: JobQueueRow) {
   const { isPaused, hasWorkers, waiting } = row
+  if (isStopped(row.service)) return <ServiceMark {...row} />
+  if (row.hasBegun === false && !waiting && !isPaused) return <Mark tone="calm">no worker yet</Mark>
   if (isPaused) return <Mark tone="warn">paused</Mark>
   if (hasWorkers === false) return <Mark tone={lacksWorker(row) ? 'warn' : 'calm'}>no worker</Mark>
   if (hasWorkers === null || waiting === null) return <>unknown</>
@@ -68,7 +72,7 @@ export function Queues() {
             <More total={total} />
             <p class="soft">
               Waiting jobs include those that run. The rates are averages of the last 10 s, and
-              count each attempt of a job.
+              count each attempt of a job. A cancelled job has not finished.
             </p>
           </>
         )}
@@ -79,6 +83,10 @@ export function Queues() {
 
 function Summary({ rows, total, search }: Listed<JobQueueRow> & { search: string }) {
   const troubles = [
+    describe(
+      rows.filter((it) => isStopped(it.service)),
+      'partitions that cannot be written',
+    ),
     describe(rows.filter(lacksWorker), 'jobs but no worker'),
     describe(
       rows.filter(({ dead }) => dead),

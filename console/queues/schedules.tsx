@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { Dialog, Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Loaded, Time } from '../parts/text.tsx'
+import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import type { JobQueueDetail, ListedSchedule } from '../state/contract.ts'
 import { number } from '../state/format.ts'
@@ -10,7 +11,7 @@ import { session } from '../state/live.ts'
 import { useListQuery } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import type { OnAction } from './actions.tsx'
-import { excerpt, useAnswer, WholeValue } from './parts.tsx'
+import { excerpt, SEARCH_EVERY_MS, WholeValue } from './parts.tsx'
 
 const UNITS = [
   ['h', 3_600_000],
@@ -36,7 +37,10 @@ export function Schedules({ detail, changes, onAction }: Props) {
     (query, signal) => read('schedules', query, signal),
     { queue: detail.queue, search, limit },
     // A schedule that makes a job changes the rates.
-    JSON.stringify([changes, detail.scheduleCount, detail.isPaused, detail.rates]),
+    {
+      version: JSON.stringify([changes, detail.scheduleCount, detail.isPaused, detail.rates]),
+      everyMs: SEARCH_EVERY_MS,
+    },
   )
   const mayChange = useStore(session)?.noChanges === null
   const nameButton = (it: ListedSchedule) => (

@@ -1,8 +1,9 @@
 /** What the pages of the registry share. */
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect } from 'preact/hooks'
 import { Table } from '../parts/table.tsx'
 import { Lead, Loaded, Problem, Unknown } from '../parts/text.tsx'
 import type { Parent } from '../parts/text.tsx'
+import { useAnswer } from '../state/answer.ts'
 import { ask, read, useTask } from '../state/calls.ts'
 import type { MessageCalls, Questions, VersionName } from '../state/contract.ts'
 import { session } from '../state/live.ts'
@@ -10,22 +11,15 @@ import type { Live } from '../state/live.ts'
 import { href } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 
-/** Calls again when the query changes. Until the answer is there, the last one stays. */
+const EVERY_MS = 3_000
+
+/** Follows the registry, apart from the text of a version, which does not change. */
 export function useRead<Name extends keyof MessageCalls>(
   name: Name,
   query: MessageCalls[Name]['query'],
 ): Live<MessageCalls[Name]['value']> {
-  const [live, setLive] = useState<Live<MessageCalls[Name]['value']>>({})
-  useLayoutEffect(() => {
-    const left = new AbortController()
-    const show = (answer: typeof live) => left.signal.aborted || setLive(answer)
-    read(name, query, left.signal).then(
-      (value) => show({ value }),
-      (error: Error) => show({ error: error.message }),
-    )
-    return () => left.abort()
-  }, [JSON.stringify(query)])
-  return live
+  const everyMs = name === 'subjectVersion' ? undefined : EVERY_MS
+  return useAnswer((wanted, signal) => read(name, wanted, signal), query, { everyMs })
 }
 
 export function VersionLink({ subject, version }: VersionName) {

@@ -17,7 +17,7 @@ darkQuery.addEventListener('change', ({ matches }) => systemIsDark.set(matches))
 
 export function App() {
   const page = pageNamed(usePage())
-  const subject = useParam('topic') + useParam('group') + useParam('queue') + useParam('subject')
+  const subject = ['topic', 'group', 'queue', 'log', 'subject'].map(useParam).join('')
   const main = useRef<HTMLElement>(null)
   useLayoutEffect(() => {
     document.title = [visible(subject), page?.title, 'Highwater'].filter(Boolean).join(' · ')
@@ -50,11 +50,12 @@ export function App() {
 
 /** Empty while all is well. */
 function Trouble() {
-  const { findings = [], downNodes = [] } = useLive('findings', {}).value ?? {}
+  const { findings = [] } = useLive('findings', {}).value ?? {}
+  const { downNodes = [] } = useLive('outage', {}).value ?? {}
   const serious = findings.filter(({ severity }) => severity !== 'note')
-  if (serious.length === 0) return null
+  if (serious.length + downNodes.length === 0) return null
   return (
-    <Mark tone={serious[0]?.severity === 'critical' ? 'bad' : 'warn'}>
+    <Mark tone={downNodes.length > 0 || serious[0]?.severity === 'critical' ? 'bad' : 'warn'}>
       <a href={href('overview')}>
         {downNodes.length > 0 ? downText(downNodes) : count(serious.length, 'problem')}
       </a>

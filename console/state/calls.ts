@@ -10,7 +10,7 @@ type Caller<Table extends Record<keyof Table, { query: unknown; value: unknown }
   signal?: AbortSignal,
 ) => Promise<Table[Name]['value']>
 
-export const ask: Caller<Questions> = (name, query) => post(`ask/${name}`, query)
+export const ask: Caller<Questions> = (name, query, signal) => post(`ask/${name}`, query, signal)
 export const change: Caller<Changes> = (name, query) => post(`change/${name}`, query)
 export const read: Caller<MessageCalls> = (name, query, signal) =>
   post(`messages/${name}`, query, signal)

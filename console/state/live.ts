@@ -4,13 +4,11 @@
  */
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Session, Views } from './contract.ts'
+import { answerTo, questionOf } from './question.ts'
+import type { Live, Received } from './question.ts'
 import { Store } from './store.ts'
 
-/** After an error, `value` is the last good one. */
-export interface Live<T> {
-  readonly value?: T
-  readonly error?: string
-}
+export type { Live }
 
 interface Subscription {
   readonly request: string
@@ -34,13 +32,13 @@ function reconnect(delayMs = 0): void {
 }
 
 function connect(): void {
-  const current = [...subscriptions]
-  const views = `[${current.map(({ request }) => request).join()}]`
+  const current = [...Map.groupBy(subscriptions, ({ request }) => request)]
+  const views = `[${current.map(([request]) => request).join()}]`
   source = new EventSource(`console/live?views=${encodeURIComponent(views)}`)
   source.addEventListener('message', ({ data }: MessageEvent<string>) => {
     const { index, ...update } = JSON.parse(data) as Live<never> & { index: number }
     outage.set(null)
-    current[index]?.receive(update)
+    for (const { receive } of current[index]?.[1] ?? []) receive(update)
   })
   source.addEventListener('error', () => {
     reconnect(RETRY_MS)
@@ -66,12 +64,18 @@ export function useLive<Name extends keyof Views>(
   name: Name,
   query: Views[Name]['query'],
 ): Live<Views[Name]['value']> {
-  const [live, setLive] = useState<Live<Views[Name]['value']>>({})
+  const [received, setReceived] = useState<Received<Views[Name]['value']>>({})
   const request = JSON.stringify([name, query])
+  const question = questionOf(query)
   useLayoutEffect(() => {
     const subscription: Subscription = {
       request,
-      receive: (update) => setLive((old) => ('error' in update ? { ...old, ...update } : update)),
+      receive: (update) =>
+        setReceived((old) => ({
+          ...('error' in update && answerTo(question, old)),
+          ...update,
+          question,
+        })),
     }
     subscriptions.add(subscription)
     reconnect()
@@ -80,5 +84,5 @@ export function useLive<Name extends keyof Views>(
       reconnect()
     }
   }, [request])
-  return live
+  return answerTo(question, received)
 }

@@ -1,6 +1,7 @@
 /** The address bar holds the whole view: `#/page?name=value`. */
 import type { ListQuery } from './contract.ts'
 import { Store, useStore } from './store.ts'
+import { wholeNumber } from './whole-number.ts'
 
 type Params = Record<string, string | number | null>
 
@@ -42,10 +43,9 @@ export function useParam(name: string): string {
   return useParams().get(name) ?? ''
 }
 
-/** Null unless the parameter is a whole number. */
+/** Null unless the parameter is a whole number. If users type it, `IfNumbers` or a form must refuse the rest. */
 export function useNumberParam(name: string): number | null {
-  const text = useParam(name)
-  return /^\d+$/.test(text) ? Number(text) : null
+  return wholeNumber(useParam(name))
 }
 
 /** The first option is the default. */

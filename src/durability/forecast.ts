@@ -77,9 +77,18 @@ export function forecast(
   return { total, hasQuorum, topics, cure: cureOf(scenario, total) }
 }
 
+/** What a partition cannot do at this moment. A node that is down holds it up until the controller has acted. */
+export function outageNow(
+  topic: TopicFacts,
+  partition: PartitionFacts,
+  down: ReadonlySet<number>,
+): Pick<Outcome, 'offline' | 'readOnly'> {
+  return outageOf({ survives: (node) => !down.has(node), hasQuorum: false }, topic, partition)
+}
+
 /** Without a quorum nobody elects a new leader, or takes a dead follower out of the in-sync set. */
 function outageOf(
-  { survives, hasQuorum }: Scenario,
+  { survives, hasQuorum }: Pick<Scenario, 'survives' | 'hasQuorum'>,
   topic: TopicFacts,
   partition: PartitionFacts,
 ): Pick<Outcome, 'offline' | 'readOnly'> {

@@ -1,8 +1,8 @@
 /** Calls the console's endpoints in simulated time, without its thread and its HTTP port. */
 import { Cluster } from '../../src/console/core/cluster.ts'
 import { bind } from '../../src/console/core/endpoint.ts'
-import type { Changes, MessageCalls, Views } from '../../src/console/contract/index.ts'
-import { changes, messageCalls, views } from '../../src/console/worker/routes.ts'
+import type { Changes, MessageCalls, Questions, Views } from '../../src/console/contract/index.ts'
+import { changes, messageCalls, questions, views } from '../../src/console/worker/routes.ts'
 import type { FetchJson } from '../../src/io/index.ts'
 import { ADMIN_PORT } from '../../src/queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
@@ -41,6 +41,7 @@ export function backEndOf(world: QueueWorld, defaults: object, user?: string) {
     }
   return {
     view: caller<Views>(views),
+    ask: caller<Questions>(questions),
     read: caller<MessageCalls>(messageCalls),
     change: caller<Changes>(changes),
   }

@@ -200,7 +200,7 @@ test('a setting for all brokers names those that keep their own', async () => {
       expect.objectContaining({ name: 'log.retention.ms', source: 'broker' }),
     ),
   )
-  const query = { topics: [], key: 'log.retention.ms', value: '80000000' }
+  const query = { topics: [], key: 'log.retention.ms', value: '80000s' }
   expect(await change('configure', query)).toEqual({
     done: 'Set log.retention.ms on all brokers. Node 1 keeps the value that is set for it alone',
   })

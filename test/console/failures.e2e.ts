@@ -50,6 +50,7 @@ test('failure: with a node down the panels say so, and the walk goes on', async 
   await withoutNode2(site)
   await tab.go('overview')
   await tab.sees('Remedy: Start node 2.')
+  await tab.sees('can be read and written.')
   await tab.sees('The history of node 2 is missing: it is down.')
   await tab.assertAccessible()
   await tab.go('node?node=2')

@@ -256,3 +256,76 @@ test(
     expect(await valuesIn('waiting')).toEqual(['a', 'a', 'c'])
   }),
 )
+
+test(
+  'a job with a generated id is found while it waits, is delayed or is dead',
+  inWorld(async (world) => {
+    const failing = await world.open<string>('mails')
+    const dead = await failing.add('to nobody')
+    failing.work(() => Promise.reject(new FinalError('no')))
+    await failing.idle()
+    await failing.close()
+    const mails = await world.open<string>('mails')
+    const ids = [dead, await mails.add('now'), await mails.add('later', { delayMs: HOUR_MS })]
+    const { read } = consoleOf(world)
+    const states = () =>
+      Promise.all(ids.map(async (id) => (await read('job', { id })).status?.state))
+    expect(await states()).toEqual(['dead', 'waiting', 'delayed'])
+    await mails.cancelAll()
+    expect(await states()).toEqual(['dead', undefined, undefined])
+  }),
+)
+
+test(
+  "the records of a queue's `topic` count from its first worker on, also if that has read none",
+  inWorld(async (world) => {
+    const { view, change } = consoleOf(world)
+    await change('createTopic', {
+      topic: 'orders',
+      settings: [{ key: 'retention.ms', value: '-1' }],
+    })
+    for (const value of ['1', '2', '3']) await world.produce('orders', value)
+    const mails = await world.open('mails', { topic: 'orders' })
+    expect(await view('jobQueue')).toMatchObject({ hasBegun: false, sources: [] })
+    await mails.pause()
+    mails.work(() => {})
+    await world.sleep(10_000)
+    const counted = { waiting: 3, hasBegun: true, sources: [{ topic: 'orders', waiting: 3 }] }
+    expect(await view('jobQueue')).toMatchObject(counted)
+    expect((await view('jobQueues')).rows).toMatchObject([counted])
+  }),
+)
+
+test.for(['all', 'each'])('jobs that are cancelled, %s at once, do not count as finished', (how) =>
+  inWorld(async (world) => {
+    const { view } = consoleOf(world)
+    const mails = await world.open<number>('mails')
+    const ids = await Promise.all(Array.from({ length: 30 }, (_, index) => mails.add(index)))
+    const finished = async () => {
+      await world.sleep(2_000)
+      return (await view('jobQueue')).rates?.finished ?? 0
+    }
+    await finished()
+    await (how === 'all' ? mails.cancelAll() : Promise.all(ids.map((id) => mails.cancel(id))))
+    expect(await finished()).toBe(0)
+    mails.work(() => {})
+    await mails.idle()
+    expect(await finished()).toBe(0)
+    await mails.add(1)
+    expect(await finished()).toBeGreaterThan(0)
+  })(),
+)
+
+test(
+  'a delayed job is listed with its headers, and keeps them when it is run now',
+  inWorld(async (world) => {
+    const { read, change } = consoleOf(world)
+    const mails = await world.open<string>('mails')
+    const id = await mails.add('later', { delayMs: HOUR_MS, headers: { tenant: 'acme' } })
+    const rows = [{ id, headers: { rows: [{ key: 'tenant', value: { text: 'acme' } }], total: 1 } }]
+    expect(await read('jobs', { state: 'delayed' })).toMatchObject({ rows })
+    await change('runJob', { id })
+    expect(await read('jobs', { state: 'waiting' })).toMatchObject({ rows })
+    await expect(change('runJob', { id })).rejects.toThrow('no longer delayed')
+  }),
+)

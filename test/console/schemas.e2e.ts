@@ -36,6 +36,8 @@ test('the keyboard leads from the list to the difference of any two versions', a
 }) => {
   const subject = `shop/${HOSTILE}`
   const note = { name: 'note', type: 'string', doc: HOSTILE, default: '' }
+  await admin.go('schemas?q=SHOP/')
+  await admin.sees('No subject found')
   await register(secured, subject, { name: 'Cart', fields: FIELDS })
   await register(secured, subject, { name: 'Cart', fields: FIELDS.slice(1) })
   const id = await register(secured, subject, { name: 'Cart', fields: [note, ...FIELDS.slice(1)] })
@@ -44,8 +46,8 @@ test('the keyboard leads from the list to the difference of any two versions', a
       .filter((row) => row[2])
       .map((row) => row.slice(2).join(' '))
 
-  await admin.go('schemas?q=SHOP/')
-  assert.deepEqual(await admin.cells('Subjects'), [[subject, 'Avro', '3', `${id}`, 'BACKWARD']])
+  const listed = [subject, 'Avro', '3', `${id}`, 'BACKWARD']
+  await soon(async () => assert.deepEqual(await admin.cells('Subjects'), [listed]))
   await admin.assertAccessible()
   await admin.use(subject, 'link')
   await admin.sees('6 lines added (+), 0 removed')

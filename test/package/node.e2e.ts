@@ -251,7 +251,7 @@ const main = async () => {
   const node = await startNode({ data, settings: { 'backup.url': url } })
   const headers = { origin: node.httpUrl, 'content-type': 'application/json' }
   const answer = await fetch(node.httpUrl + '/console/ask/doctor', { method: 'POST', headers, body: '{}' })
-  console.log((await answer.json()).downNodes, (await fetch(node.httpUrl)).status)
+  console.log((await answer.json()).findings.filter((it) => it.check.startsWith('brokers-')), (await fetch(node.httpUrl)).status)
   while (alive(data).threads < 3) await new Promise((resolve) => setTimeout(resolve, 50))
   console.log(changed())
   await node.close()

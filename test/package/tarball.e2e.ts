@@ -327,7 +327,7 @@ describe('the web console', () => {
         headers,
         body: '{}',
       })
-      expect(await answer.json()).toMatchObject({ downNodes: [], unknown: [] })
+      expect(await answer.json()).toMatchObject({ unknown: [] })
     } finally {
       await child.stop()
     }

@@ -10,6 +10,7 @@ import {
 } from '../../client/admin/index.ts'
 import type { ConfigChange } from '../../client/admin/index.ts'
 import type { Changes } from '../contract/index.ts'
+import { lacksUnit } from '../contract/text.ts'
 import { after, BadRequest, namesOf, PartlyDone, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { forceQuery } from '../core/owners.ts'
@@ -43,6 +44,12 @@ export const configure: Endpoint<Changes['configure']> = {
 
 /** Turns `7d` or `1GiB` into Kafka's figure. Throws BadRequest. */
 export function plainValue(key: string, text: string): string {
+  if (lacksUnit(key, text)) {
+    const examples = key.endsWith('.ms') ? '7d or 500ms' : '1GiB or 500B'
+    throw new BadRequest(
+      `Cannot set ${key}: found '${text}', wanted a number with its unit, such as ${examples}`,
+    )
+  }
   try {
     return plainSetting(key, text)
   } catch (error) {

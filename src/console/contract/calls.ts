@@ -19,6 +19,11 @@ import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
 /** Calls that only read, and reveal no message. */
 export interface Questions extends AccessQuestions {
   topicDefaults: { query: object; value: TopicDefaults }
+  /** What a change of a setting would delete. A null topic means all brokers. */
+  planSetting: {
+    query: { topic: string | null; key: string; value: string | null }
+    value: { sentence: string }
+  }
   planPurge: {
     query: { topic: string; partition: number | null; before: Position }
     value: TopicPlan & { cuts: PurgeCut[] }
@@ -37,7 +42,10 @@ export interface Questions extends AccessQuestions {
 /** Calls that reveal messages. */
 export interface MessageCalls extends SchemaCalls, LogCalls {
   planSkip: { query: { group: string; topic: string; partition: number }; value: PlannedSkip }
-  ranges: { query: { topic: string; partition: number | null; from: Position }; value: Range[] }
+  ranges: {
+    query: { topic: string; partition: number | null; from: Position }
+    value: { topicId: string; ranges: Range[] }
+  }
   scan: { query: ScanQuery; value: Scan }
   record: { query: { topic: string; partition: number; offset: number }; value: Message }
   lines: { query: { topic: string; partition: number; offsets: number[] }; value: Lines }
@@ -62,6 +70,7 @@ export interface Changes extends AccessChanges {
   retryLetters: { query: LetterChoice; value: Done }
   deleteLetters: { query: LetterChoice; value: Done }
   cancelJob: { query: { queue: string; id: string; token?: number | undefined }; value: Done }
+  runJob: { query: { queue: string; id: string }; value: Done }
   cancelAllJobs: { query: { queue: string }; value: Done }
   pauseQueue: { query: { queue: string }; value: Done }
   resumeQueue: { query: { queue: string }; value: Done }

@@ -1,4 +1,6 @@
 /** The queues of `highwater/queue`. A null figure means "unknown", unless its comment says something else. */
+import type { Listed } from './lists.ts'
+import type { Service } from './topics.ts'
 
 export type JobState = 'waiting' | 'delayed' | 'dead'
 
@@ -11,6 +13,11 @@ export interface JobQueueRow {
   isPaused: boolean | null
   scheduleCount: number | null
   hasWorkers: boolean | null
+  /** False until a worker has come. Only workers tell the cluster of the option `topic`. */
+  hasBegun: boolean | null
+  /** The topics of that option, as far as the cluster knows them. `waiting` includes their records. */
+  sources: ReadonlyArray<{ topic: string; waiting: number }>
+  service: Service
   /** Per second. Null also until it has been measured. */
   rates: JobRates | null
   /** Why a figure is unknown. */
@@ -21,7 +28,7 @@ export interface JobQueueRow {
 export interface JobRates {
   /** Jobs that became due. */
   incoming: number
-  /** Jobs that a worker has finished with, whether they have succeeded or failed. */
+  /** Jobs that a worker has finished with, whether they have succeeded or failed. No cancelled ones. */
   finished: number
 }
 
@@ -54,6 +61,8 @@ export interface ListedJob {
   interruptions: number
   /** Null: the job has none. */
   value: JobValue | null
+  /** The first ones. Long names and values are cut. */
+  headers: Listed<{ key: string; value: JobValue | null }>
   /** Null unless it is a dead letter. */
   error: string | null
   stack: string | null
@@ -76,7 +85,7 @@ export interface JobList {
 }
 
 export interface JobDescription {
-  /** Null: the job has no row. */
+  /** Null: the job has no row, and is in no list. */
   status: { state: string; attempts: number; sinceMs: number; dueMs: number | null } | null
   history: ReadonlyArray<{
     outcome: string

@@ -1,4 +1,5 @@
 /** One node, and the last hour. A null figure means "unknown". */
+import type { PartitionService, Service } from './topics.ts'
 
 export interface Point {
   atMs: number
@@ -26,7 +27,9 @@ export interface PastLag {
 export interface NodeReplica {
   topic: string
   partition: number
-  role: 'leader' | 'in sync' | 'out of sync'
+  role: 'leader' | 'in sync' | 'out of sync' | 'down'
+  /** Of the partition, with all its replicas. */
+  service: PartitionService
   sizeBytes: number | null
   /** Null: unknown, or the replica was never used and has no files. */
   logDir: string | null
@@ -39,6 +42,8 @@ export interface NodeReplicas {
   replicaCount: number
   leads: number
   outOfSync: number
+  /** Of the partitions that have a replica here. */
+  service: Service
   /** Null if the node could not be asked. A copy that a move is building counts too. */
   logDirs: ReadonlyArray<{ path: string; replicas: number; sizeBytes: number | null }> | null
   rows: readonly NodeReplica[]

@@ -1,4 +1,9 @@
-/** How much of a record the page shows. Both sides go by it. */
+/** Rules for text that both sides go by. */
 
 /** The page shows and decodes this much of a key or value. */
 export const SHOWN_BYTES_MAX = 300_000
+
+/** Whoever types 7 for a retention does not mean milliseconds, and the mistake deletes records. */
+export function lacksUnit(key: string, text: string): boolean {
+  return /(^|\.)retention\.(ms|bytes)$/.test(key) && Number(text) > 0
+}

@@ -1,8 +1,32 @@
 /** The list of topics, and what creates, grows, purges and deletes one. */
+import type { Listed } from './lists.ts'
 
 export interface TopicOwner {
   kind: 'log' | 'queue'
   name: string
+}
+
+/**
+ * What a partition can do now. `readOnly`: writes with acks=all fail. `writesUnknown`: it lacks a
+ * replica, and the user may not read how many it needs. The last two can be read and written.
+ */
+export type PartitionService =
+  | 'offline'
+  | 'readOnly'
+  | 'writesUnknown'
+  | 'underReplicated'
+  | 'whole'
+
+/** How many partitions are in each state. */
+export type Service = Record<PartitionService, number>
+
+/** The nodes that are down, and the topics by their worst partition. */
+export interface Outage {
+  downNodes: readonly number[]
+  offline: Listed<string>
+  readOnly: Listed<string>
+  unknown: Listed<string>
+  working: number
 }
 
 export interface TopicRow {
@@ -14,8 +38,7 @@ export interface TopicRow {
   partitions: number
   /** The fewest and the most replicas that a partition has. */
   replicas: readonly [min: number, max: number]
-  offline: number
-  underReplicated: number
+  service: Service
   size: TopicSize | null
   /** Records a second, lately. Null until the view has seen the topic twice. */
   rate: number | null

@@ -9,17 +9,26 @@ import type { JobQueueDetail, JobQueueRow } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { LogViews } from './logs.ts'
 import type { NodeReplicas, PastLag, Traffic } from './nodes.ts'
-import type { MissingTopic, TopicDetail, TopicRow } from './topics.ts'
+import type {
+  MissingTopic,
+  Outage,
+  PartitionService,
+  Service,
+  TopicDetail,
+  TopicRow,
+} from './topics.ts'
 
 export type { Listed, ListQuery }
 
 export interface Views extends AccessViews, LogViews {
   session: { query: NoQuery; value: Session }
   findings: { query: NoQuery; value: Findings }
+  outage: { query: NoQuery; value: Outage }
+  service: { query: { topics: string[] }; value: Service }
   exposure: { query: ListQuery & { disks: number | null }; value: Exposure }
   allDisksLost: { query: NoQuery; value: AllDisksLost }
   plug: { query: Pick<ListQuery, 'order'> & { nodes: number[]; kind: FailureKind }; value: Plug }
-  topicNames: { query: ListQuery; value: Listed<string> }
+  topicNames: { query: ListQuery; value: Listed<Pick<TopicRow, 'topic' | 'service'>> }
   topics: {
     /** `foldsOwned`: one row sums up the topics of each log or queue. */
     query: ListQuery & { hidesInternal?: boolean | undefined; foldsOwned?: boolean | undefined }
@@ -30,7 +39,7 @@ export interface Views extends AccessViews, LogViews {
   /** Null: the topic exists. */
   missingTopic: { query: { topic: string }; value: MissingTopic | null }
   replicas: { query: ListQuery & { topic: string }; value: TopicReplicas }
-  ends: { query: { topic: string; partition: number | null }; value: readonly PartitionEnds[] }
+  ends: { query: { topic: string; partition: number | null }; value: TopicEnds }
   groups: {
     /** `sort` counts where there is no `order`. With `topic`: its groups, and their lag in it. */
     query: ListQuery & { sort: 'name' | 'lag'; topic?: string | undefined }
@@ -74,7 +83,6 @@ export interface Findings {
     advice: string
     evidence: Listed<string>
   }>
-  downNodes: readonly number[]
   unknown: readonly string[]
 }
 
@@ -156,7 +164,14 @@ export interface TopicReplicas {
   minInSync: number
   flushBeforeAck: boolean
   survival: readonly Survival[]
-  partitions: Listed<PartitionReplicas>
+  service: Service
+  partitions: Listed<PartitionReplicas & { service: PartitionService }>
+}
+
+export interface TopicEnds {
+  /** It changes when the topic is deleted and created again. */
+  topicId: string
+  partitions: readonly PartitionEnds[]
 }
 
 export interface PartitionEnds {

@@ -1,9 +1,9 @@
 /** The cluster as the console sees it: through the same client code as the command line. */
 import { ClusterClient, UnreachableError } from '../../client/index.ts'
-import { listBrokers, tryQuorum } from '../../client/admin/index.ts'
+import { describeTopics, listBrokers, tryQuorum } from '../../client/admin/index.ts'
 import { findHttpNodes, getJson } from '../../client/http/index.ts'
 import type { Address } from '../../client/index.ts'
-import type { Broker, QuorumState } from '../../client/admin/index.ts'
+import type { Broker, QuorumState, TopicState } from '../../client/admin/index.ts'
 import type { HttpNodes } from '../../client/http/index.ts'
 import {
   exposureOf,
@@ -203,6 +203,12 @@ export class Cluster {
 export async function topicFacts(client: ClusterClient, topic: string): Promise<TopicFacts> {
   const [facts] = await gatherTopics(client, [topic], { skipsDenied: true })
   return facts as TopicFacts
+}
+
+/** Throws KafkaError if the topic does not exist. */
+export async function topicIdOf(client: ClusterClient, topic: string): Promise<string> {
+  const [found] = await describeTopics(client, [topic])
+  return (found as TopicState).topicId
 }
 
 /** Without a topic's settings, the console says nothing about what it survives. */

@@ -19,10 +19,6 @@ export function findingsOf(facts: ClusterFacts): Findings {
       ...it,
       evidence: { rows: it.evidence.slice(0, EVIDENCE_MAX), total: it.evidence.length },
     })),
-    // A node that was fenced while it was being asked is in both lists.
-    downNodes: [...new Set([...facts.health.fenced, ...facts.health.unreachable])].sort(
-      (a, b) => a - b,
-    ),
     unknown: facts.unknown,
   }
 }

@@ -21,11 +21,11 @@ function sharedStatesOf({ io: { clock } }: ClusterClient): Set<SharedState> {
 
 export interface QueueWatch {
   readonly admin: QueueAdmin
+  readonly shared: SharedState
   readonly meter: RateMeter
 }
 
 interface Entry extends QueueWatch {
-  readonly shared: SharedState
   users: number
   idle?: Timer
 }

@@ -5,6 +5,7 @@ import { findLeaders } from '../../client/index.ts'
 import { planPartitions } from '../../client/consumer/index.ts'
 import { partitionsOf } from '../../client/offsets/index.ts'
 import type { MessageCalls } from '../contract/index.ts'
+import { topicIdOf } from '../core/cluster.ts'
 import { BadRequest, int32, natural, position, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { linesOf } from './lines.ts'
@@ -33,6 +34,8 @@ const clue = v.object({ text: v.optional(text), bytes: v.optional(few(natural)) 
 export const ranges: Endpoint<MessageCalls['ranges']> = {
   query: v.object({ topic: topicName, partition: v.nullable(int32), from: position }),
   async run({ client }, { topic, partition: only, from: first }) {
+    // First, so that the offsets of an old topic never come with the id of the new one.
+    const topicId = await topicIdOf(client, topic)
     const range = { from: first, to: null }
     const all = await partitionsOf(client, [topic], only === null ? null : [only])
     const leaders = await findLeaders(client, [topic])
@@ -43,7 +46,8 @@ export const ranges: Endpoint<MessageCalls['ranges']> = {
       isolation: 'read_uncommitted',
       warn: () => {},
     })
-    return plans.map(({ partition, from, to }) => ({ partition, from, to: to ?? from }))
+    const found = plans.map(({ partition, from, to }) => ({ partition, from, to: to ?? from }))
+    return { topicId, ranges: found }
   },
 }
 

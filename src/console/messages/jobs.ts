@@ -1,7 +1,8 @@
 /** The jobs and schedules of a job queue. Their ids, values and errors count as messages. */
 import * as v from 'valibot'
 import { toHex, toText } from '../../client/decoding/index.ts'
-import { layoutOf, readDeadLetters } from '../../queue/index.ts'
+import { nullOnError } from '../../client/index.ts'
+import { findListedJob, layoutOf, readDeadLetters } from '../../queue/index.ts'
 import type { StoredJob, StoredDeadLetter } from '../../queue/index.ts'
 import type { JobState, JobValue, ListedJob, MessageCalls } from '../contract/index.ts'
 import { firstOf, listQuery, matches, topicName } from '../core/endpoint.ts'
@@ -9,6 +10,8 @@ import type { Endpoint } from '../core/endpoint.ts'
 import { withQueueAdmin } from '../views/job-queues.ts'
 
 const VALUE_BYTES_MAX = 8_000
+const HEADERS_MAX = 20
+const HEADER_BYTES_MAX = 200
 /** More than a worker keeps of an error or a stack. Any producer can write a longer one. */
 const ERROR_LENGTH_MAX = 100_000
 /** A list of very long errors ends early, so that it cannot fill the thread's memory. */
@@ -49,7 +52,13 @@ export const jobs: Endpoint<MessageCalls['jobs']> = {
 export const describeJob: Endpoint<MessageCalls['job']> = {
   query: v.object({ queue: topicName, id: v.string() }),
   run: (context, { queue, id }) =>
-    withQueueAdmin(context, queue, (admin) => admin.describeJob(id, context.signal)),
+    withQueueAdmin(context, queue, async (admin) => {
+      const { client, signal } = context
+      const { status, history, notes } = await admin.describeJob(id, signal)
+      const search = () => findListedJob(client, layoutOf(queue), admin, id, signal)
+      const found = status ?? (await nullOnError(search(), (it) => notes.push(it.message)))
+      return { status: found, history, notes }
+    }),
 }
 
 export const schedules: Endpoint<MessageCalls['schedules']> = {
@@ -79,18 +88,26 @@ function listed(stored: AnyJob, state: JobState): ListedJob {
     attempts,
     interruptions,
     value: value && shownValue(value),
+    headers: {
+      rows: job.headers.slice(0, HEADERS_MAX).map(shownHeader),
+      total: job.headers.length,
+    },
     error: error ? cut(error) : null,
     stack: stack ? cut(stack) : null,
     isForeign,
   }
 }
 
-function cut(text: string): string {
-  return text.length > ERROR_LENGTH_MAX ? `${text.slice(0, ERROR_LENGTH_MAX)}…` : text
+function shownHeader({ key, value }: StoredJob['job']['headers'][number]) {
+  return { key: cut(key, HEADER_BYTES_MAX), value: value && shownValue(value, HEADER_BYTES_MAX) }
 }
 
-function shownValue(value: Buffer): JobValue {
-  const start = value.subarray(0, VALUE_BYTES_MAX)
+function cut(text: string, lengthMax = ERROR_LENGTH_MAX): string {
+  return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text
+}
+
+function shownValue(value: Buffer, bytesMax = VALUE_BYTES_MAX): JobValue {
+  const start = value.subarray(0, bytesMax)
   const isCut = start.length < value.length
   return { text: toText(start, isCut) ?? toHex(start), sizeBytes: value.length, isCut }
 }

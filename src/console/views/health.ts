@@ -6,12 +6,15 @@ import { describeLogDirs } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
 import { gatherCluster } from '../../durability/index.ts'
-import type { NodeRow, Questions, Views } from '../contract/index.ts'
+import type { NodeRow, PartitionService, Questions, Views } from '../contract/index.ts'
 import { findingsOf } from '../core/findings.ts'
+import { firstOf, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { serviceOf, servicesIn, worstOf } from '../core/service.ts'
 
 /** Voters fetch at least twice a second. */
 const VOTER_SILENT_MS = 10_000
+const TOPICS_NAMED_MAX = 5
 
 export const session: Endpoint<Views['session']> = {
   query: v.object({}),
@@ -23,6 +26,31 @@ export const session: Endpoint<Views['session']> = {
 export const findings: Endpoint<Views['findings']> = {
   query: v.object({}),
   run: ({ cluster }) => cluster.findings.recent(),
+}
+
+/** Apart from the findings, whose checks wait for a silent node several times. */
+export const outage: Endpoint<Views['outage']> = {
+  query: v.object({}),
+  async run({ cluster }) {
+    const [{ down }, topics] = await Promise.all([cluster.nodes.get(), cluster.topics.recent()])
+    const ownFirst = topics.toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal))
+    const byWorst = Map.groupBy(ownFirst, (it) => worstOf(serviceOf([it], down)))
+    const named = (worst: PartitionService) =>
+      firstOf(byWorst.get(worst)?.map(({ topic }) => topic) ?? [], TOPICS_NAMED_MAX)
+    return {
+      downNodes: [...down].sort((a, b) => a - b),
+      offline: named('offline'),
+      readOnly: named('readOnly'),
+      unknown: named('writesUnknown'),
+      working: named('underReplicated').total + named('whole').total,
+    }
+  },
+}
+
+export const service: Endpoint<Views['service']> = {
+  query: v.object({ topics: v.array(topicName) }),
+  everyMs: 1_000,
+  run: async ({ cluster }, { topics }) => (await servicesIn(cluster))(topics),
 }
 
 /** All checks. They read every group and every log, so they run only on request. */
@@ -59,7 +87,7 @@ export const nodes: Endpoint<Views['nodes']> = {
         address: broker ? formatAddress(broker) : null,
         state: down.has(id) ? 'down' : isHeard ? 'up' : 'unknown',
         roles: [...(broker ? ['broker'] : []), ...(voter ? [controller] : [])],
-        leads: led.get(id)?.length ?? 0,
+        leads: down.has(id) ? 0 : (led.get(id)?.length ?? 0),
         version: http ? `${http.report.version}, Node.js ${http.report.nodeVersion}` : null,
         clockAheadMs: http ? (isOwn ? 0 : Math.round(http.clockAheadMs)) : null,
         logDirs: http ? await logDirsOf(client, http) : [],

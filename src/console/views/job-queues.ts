@@ -6,11 +6,11 @@ import type { GroupMember, GroupRef, PartitionLag } from '../../client/admin/ind
 import { DELAYED_SUFFIX, nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
-  backlogLag,
   checkQueueExists,
   countDeadLetters,
   layoutOf,
   findQueueNames,
+  readProgress,
   topicsOf,
 } from '../../queue/index.ts'
 import type { QueueLayout, QueueAdmin } from '../../queue/index.ts'
@@ -19,6 +19,7 @@ import type { Cluster } from '../core/cluster.ts'
 import { inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { ownersOf } from '../core/owners.ts'
+import { servicesIn } from '../core/service.ts'
 import { queueFacts } from './queue.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of queues. */
@@ -50,8 +51,9 @@ export const jobQueues: Endpoint<Views['jobQueues']> = {
       groups.filter(({ kind }) => kind === 'share').map((it) => [it.group, it.state]),
     )
     const rowOf = async (name: string): Promise<JobQueueRow> => {
-      const { row } = await countQueue(context, layoutOf(name))
       const state = states.get(name) ?? (unlisted.length > 0 ? null : 'Empty')
+      const members = state === 'Empty' ? [] : await nullOnError(membersOf(context, name), () => {})
+      const { row } = await countQueue(context, layoutOf(name), members)
       return { ...row, hasWorkers: state === null ? null : state !== 'Empty' }
     }
     const rows: JobQueueRow[] = []
@@ -64,7 +66,8 @@ export const jobQueues: Endpoint<Views['jobQueues']> = {
   },
 }
 
-function urgencyOf({ waiting, dead, isPaused, hasWorkers }: JobQueueRow): number {
+function urgencyOf({ waiting, dead, isPaused, hasWorkers, service }: JobQueueRow): number {
+  if (service.offline + service.readOnly > 0) return 4
   if (waiting && hasWorkers === false && !isPaused) return 3
   return dead ? 2 : Number(isPaused)
 }
@@ -76,11 +79,12 @@ export const jobQueue: Endpoint<Views['jobQueue']> = {
     const { cluster, client } = context
     const layout = layoutOf(queue)
     await checkQueueExists(client, layout)
-    const { row, partitions } = await countQueue(context, layout)
-    const unknown = new Set(row.unknown)
+    const unknown = new Set<string>()
     const onMissing: OnMissing = ({ message }) => void unknown.add(message)
+    const members = await nullOnError(membersOf(context, queue), onMissing)
+    const { row, partitions } = await countQueue(context, layout, members)
     const [working, letters, topics] = await Promise.all([
-      nullOnError(workersOf(context, queue, partitions), onMissing),
+      members && nullOnError(workersOf(context, queue, members, partitions), onMissing),
       nullOnError(countDeadLetters(client, layout), onMissing),
       cluster.topics.get(),
     ])
@@ -92,31 +96,49 @@ export const jobQueue: Endpoint<Views['jobQueue']> = {
       dead: letters?.count ?? null,
       letterEnds: letters?.ends ?? null,
       topics: topicsOf(layout).filter((name) => topics.some(({ topic }) => topic === name)),
-      unknown: [...unknown],
+      unknown: [...new Set([...row.unknown, ...unknown])],
     }
   },
 }
 
-/** `partitions` are those that the workers read; null if they are unknown. */
+async function membersOf({ client }: Context, queue: string): Promise<readonly GroupMember[]> {
+  const group = await findGroup(client, queue)
+  return group?.kind === 'share' ? group.members : []
+}
+
+/** `partitions` are those that the workers read. They and the members are null if they are unknown. */
 function countQueue(
   { cluster, client }: Context,
   layout: QueueLayout,
-): Promise<{ row: Omit<JobQueueRow, 'hasWorkers'>; partitions: PartitionLag[] | null }> {
-  return cluster.queues.use(layout, async ({ admin, meter }) => {
+  members: readonly GroupMember[] | null,
+): Promise<{ row: Omit<JobQueueRow, 'hasWorkers'>; partitions: readonly PartitionLag[] | null }> {
+  return cluster.queues.use(layout, async ({ admin, shared, meter }) => {
     const unknown = new Set<string>()
     const onMissing: OnMissing = ({ message }) => void unknown.add(message)
-    const [status, partitions] = await Promise.all([
+    const subscribed = [...new Set(members?.flatMap(({ topics }) => topics))]
+    const [status, progress, serviceOf] = await Promise.all([
       admin.status(onMissing),
-      nullOnError(backlogLag(client, layout, 'waiting'), onMissing),
+      nullOnError(readProgress(client, shared, subscribed), onMissing),
+      servicesIn(cluster),
     ])
-    const rates = partitions && meter.add({ atMs: client.nowMs(), ...totalsOf(partitions) })
-    return { row: { queue: layout.name, ...status, rates, unknown: [...unknown] }, partitions }
+    const partitions = progress?.partitions ?? null
+    const external = partitions?.filter(({ topic }) => topic !== layout.name) ?? []
+    const sources = Array.from(
+      Map.groupBy(external, ({ topic }) => topic),
+      ([topic, lags]) => ({ topic, waiting: unreadRecords(lags) }),
+    )
+    const row = {
+      queue: layout.name,
+      ...status,
+      waiting: status.waiting === null ? null : status.waiting + (progress?.unbegun ?? 0),
+      hasBegun: subscribed.length > 0 || (partitions?.some((it) => it.committed !== null) ?? null),
+      sources,
+      service: serviceOf([...topicsOf(layout), ...sources.map(({ topic }) => topic)]),
+      rates: progress && meter.add(client.nowMs(), progress),
+      unknown: [...unknown],
+    }
+    return { row, partitions }
   })
-}
-
-function totalsOf(partitions: readonly PartitionLag[]): { incoming: number; finished: number } {
-  const incoming = partitions.reduce((sum, { end }) => sum + (end ?? 0), 0)
-  return { incoming, finished: incoming - unreadRecords(partitions) }
 }
 
 /**
@@ -126,10 +148,9 @@ function totalsOf(partitions: readonly PartitionLag[]): { incoming: number; fini
 async function workersOf(
   { cluster, client }: Context,
   queue: string,
+  members: readonly GroupMember[],
   partitions: readonly PartitionLag[] | null,
 ): Promise<{ workers: QueueWorker[]; running: number | null }> {
-  const group = await findGroup(client, queue)
-  const members = group?.kind === 'share' ? group.members : []
   if (members.length === 0) return { workers: [], running: 0 }
   const facts = partitions && (await queueFacts(cluster, client, queue, partitions))
   const runningIn = (some: readonly GroupMember[]): number | null => {

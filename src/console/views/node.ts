@@ -8,30 +8,48 @@ import type { NodeReplica, NodeReplicas, Views } from '../contract/index.ts'
 import { missingTexts } from '../core/cluster.ts'
 import { firstOf, inOrder, int32, listQuery, matches } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { serviceOfPartition, sumServices } from '../core/service.ts'
 
-const WORST_FIRST = { 'out of sync': 0, leader: 1, 'in sync': 1 }
+/** The worst first. */
+function rankOf({ service, role }: NodeReplica): number {
+  if (service === 'offline') return 0
+  if (service === 'readOnly') return 1
+  return role === 'out of sync' ? 2 : 3
+}
 
 export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
   query: v.object({ ...listQuery, node: int32 }),
   everyMs: 2_000,
   async run(context, { node, search, limit, order }) {
-    const [topics, answer] = await Promise.all([
+    const [{ down }, topics, answer] = await Promise.all([
+      context.cluster.nodes.get(),
       context.cluster.topics.recent(),
       copiesOn(context, node),
     ])
     const placements = topics
       .toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal))
-      .flatMap(({ topic, partitions }) =>
-        partitions.map((it) => ({ ...it, topic, isr: it.inSync })),
+      .flatMap((facts) =>
+        facts.partitions
+          .filter(({ replicas }) => replicas.includes(node))
+          .map((it) => {
+            const service = serviceOfPartition(facts, it, down)
+            return { ...it, topic: facts.topic, isr: it.inSync, service }
+          }),
       )
+    const services = new Map(placements.map((it) => [partitionName(it), it.service]))
     const roles = rolesOn(node, placements)
     // DescribeLogDirs also names the topics that the user may not describe.
     const copies = typeof answer === 'string' ? null : answer.filter((it) => roles.roleOf(it))
     const byName = Map.groupBy(copies ?? [], (it) => partitionName(it))
     const rows = roles.replicas
       .filter((it) => matches(partitionName(it), search))
-      .map((it) => ({ ...it, ...placeOf(copies && (byName.get(partitionName(it)) ?? [])) }))
-      .sort((a, b) => WORST_FIRST[a.role] - WORST_FIRST[b.role])
+      .map((it) => ({
+        ...it,
+        role: down.has(node) ? ('down' as const) : it.role,
+        service: services.get(partitionName(it)) ?? 'whole',
+        ...placeOf(copies && (byName.get(partitionName(it)) ?? [])),
+      }))
+      .sort((a, b) => rankOf(a) - rankOf(b))
     const sorted = inOrder(rows, order, {
       topic: (it) => it.topic,
       partition: (it) => it.partition,
@@ -42,7 +60,8 @@ export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
     return {
       ...firstOf(sorted, limit),
       replicaCount: roles.replicas.length,
-      leads: roles.leads,
+      leads: down.has(node) ? 0 : roles.leads,
+      service: sumServices([...services.values()]),
       outOfSync: roles.outOfSync,
       logDirs: copies && logDirsOf(copies),
       unknown: typeof answer === 'string' ? missingTexts(new Map([[node, answer]])) : [],

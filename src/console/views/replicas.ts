@@ -13,9 +13,10 @@ import {
 import type { PartitionFacts } from '../../durability/index.ts'
 import type { PartitionReplicas, Replica, Views } from '../contract/index.ts'
 import { parseOrder } from '../contract/order.ts'
-import { hasSettings, topicFacts } from '../core/cluster.ts'
+import { hasSettings, topicFacts, topicIdOf } from '../core/cluster.ts'
 import { BadRequest, inOrder, int32, listQuery, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { serviceOfPartition, sumServices, troubleOf } from '../core/service.ts'
 
 const OFFSET_COLUMNS = {
   watermark: (it: PartitionReplicas) => it.highWatermark,
@@ -31,8 +32,11 @@ export const replicas: Endpoint<Views['replicas']> = {
         `Cannot judge the replicas of ${topic}: that needs the right DESCRIBE_CONFIGS on it`,
       )
     }
-    const { racks } = await context.cluster.nodes.get()
-    const lacking = (it: PartitionFacts): number => it.replicas.length - it.inSync.length
+    const { racks, down } = await context.cluster.nodes.get()
+    const services = facts.partitions.map((it) => serviceOfPartition(facts, it, down))
+    const serviceAt = (partition: number) => services[partition] ?? 'whole'
+    const lacking = ({ partition, replicas, inSync }: PartitionFacts): number =>
+      troubleOf(sumServices([serviceAt(partition)])) + replicas.length - inSync.length
     const all = facts.partitions
       .filter(({ partition }) => String(partition).startsWith(search))
       .sort((a, b) => lacking(b) - lacking(a))
@@ -43,6 +47,9 @@ export const replicas: Endpoint<Views['replicas']> = {
     // Only an order by offsets needs those of partitions that the page does not show.
     const byOffsets = Object.hasOwn(OFFSET_COLUMNS, parseOrder(order).column)
     const read = await readPartitions(context, topic, byOffsets ? all : ordered.slice(0, limit))
+    const rows = inOrder(read, order, OFFSET_COLUMNS)
+      .slice(0, limit)
+      .map((it) => ({ ...it, service: serviceAt(it.partition) }))
     return {
       minInSync: facts.partitions.reduce(
         (min, it) => Math.min(min, effectiveMinIsr(facts, it)),
@@ -50,7 +57,8 @@ export const replicas: Endpoint<Views['replicas']> = {
       ),
       flushBeforeAck: facts.partitions.every((it) => isFlushedBeforeAck(facts, it, racks)),
       survival: explainDurability(facts, racks, 'all').statements,
-      partitions: { rows: inOrder(read, order, OFFSET_COLUMNS).slice(0, limit), total: all.length },
+      service: sumServices(services),
+      partitions: { rows, total: all.length },
     }
   },
 }
@@ -62,7 +70,7 @@ export const ends: Endpoint<Views['ends']> = {
     const { partitions } = await topicFacts(context.client, topic)
     const wanted = partitions.filter(({ partition }) => only === null || partition === only)
     const rows = await readPartitions(context, topic, wanted)
-    return rows.map(({ partition, highWatermark, replicas }) => {
+    const found = rows.map(({ partition, highWatermark, replicas }) => {
       const leader = replicas.find(({ state }) => state === 'leader')
       return {
         partition,
@@ -72,6 +80,8 @@ export const ends: Endpoint<Views['ends']> = {
         durableEnds: replicas.map(({ durableEnd }) => durableEnd),
       }
     })
+    // Last, so that the ends of a new topic never come with the id of the old one.
+    return { topicId: await topicIdOf(context.client, topic), partitions: found }
   },
 }
 

@@ -17,6 +17,7 @@ import type { Cluster } from '../core/cluster.ts'
 import { firstOf, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { ownersOf } from '../core/owners.ts'
+import { serviceOf, troubleOf } from '../core/service.ts'
 import { ratesOf, sizesOfAll, sizesOfSome } from './topic-sizes.ts'
 import type { Sizes } from './topic-sizes.ts'
 
@@ -37,8 +38,9 @@ export const topicNames: Endpoint<Views['topicNames']> = {
   query: v.object(listQuery),
   everyMs: 2_000,
   async run({ cluster }, { search, limit, order }) {
-    const names = (await matching(cluster, search)).map(({ topic }) => topic)
-    return firstOf(inOrder(names, order, { topic: (name) => name }), limit)
+    const [found, { down }] = await Promise.all([matching(cluster, search), cluster.nodes.get()])
+    const { rows, total } = firstOf(inOrder(found, order, { topic: (it) => it.topic }), limit)
+    return { rows: rows.map((it) => ({ topic: it.topic, service: serviceOf([it], down) })), total }
   },
 }
 
@@ -53,12 +55,13 @@ export const topics: Endpoint<Views['topics']> = {
     const { cluster } = context
     const found = await matching(cluster, search)
     const visible = found.filter(({ isInternal }) => !(isInternal && hidesInternal))
-    const listed = entriesOf(visible, await ownersByTopic(cluster), foldsOwned).sort(
-      (a, b) => troubleOf(b) - troubleOf(a),
-    )
+    const [owners, { down }] = await Promise.all([ownersByTopic(cluster), cluster.nodes.get()])
+    const listed = entriesOf(visible, owners, foldsOwned)
+      .map((it) => ({ ...it, service: serviceOf(it.parts, down) }))
+      .sort((a, b) => troubleOf(b.service) - troubleOf(a.service))
     const ordered = inOrder(listed, order, {
       topic: (it) => it.topic,
-      state: (it) => -troubleOf(it),
+      state: (it) => -troubleOf(it.service),
       partitions: (it) => it.partitions.length,
       replicas: (it) => replicasOf(it)[0],
     })
@@ -82,8 +85,7 @@ export const topics: Endpoint<Views['topics']> = {
       folded: facts.folded,
       partitions: facts.partitions.length,
       replicas: replicasOf(facts),
-      offline: offline(facts),
-      underReplicated: underReplicated(facts),
+      service: facts.service,
       size: sizes.get(facts.topic) ?? null,
       rate: rateOf(facts.topic),
       overrides: facts.folded.length > 0 ? [] : (overrides.get(facts.topic) ?? null),
@@ -179,19 +181,6 @@ function sumSizes(entries: readonly Entry[], sizes: Sizes): Sizes {
       return [name, { bytes: sum('bytes'), records: sum('records'), appended: sum('appended') }]
     }),
   )
-}
-
-/** One offline partition is worse than any number that lack a replica. */
-function troubleOf(facts: Entry): number {
-  return offline(facts) * 2 ** 31 + underReplicated(facts)
-}
-
-function offline({ partitions }: Entry): number {
-  return partitions.filter(({ leader }) => leader < 0).length
-}
-
-function underReplicated({ partitions }: Entry): number {
-  return partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length
 }
 
 function replicasOf({ partitions }: Entry): TopicRow['replicas'] {

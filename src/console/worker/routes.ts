@@ -6,6 +6,7 @@ import { flush } from '../actions/flush.ts'
 import { deleteGroup, planSkip, skipRecord } from '../actions/groups.ts'
 import * as queueChanges from '../actions/job-queues.ts'
 import { exportOffsets, moveOffsets, planImport, planOffsets } from '../actions/offsets.ts'
+import { planSetting } from '../actions/plan-setting.ts'
 import { produce } from '../actions/produce.ts'
 import { addPartitions, deleteTopic, planDeletion, planPurge, purge } from '../actions/topics.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
@@ -18,7 +19,7 @@ import { schemaCalls } from '../schemas/calls.ts'
 import { events } from '../views/events.ts'
 import { allDisksLost, exposure, plug } from '../views/exposure.ts'
 import { group, groups } from '../views/groups.ts'
-import { doctor, findings, nodes, session } from '../views/health.ts'
+import { doctor, findings, nodes, outage, service, session } from '../views/health.ts'
 import { pastLag, traffic } from '../views/history.ts'
 import { jobQueue, jobQueues } from '../views/job-queues.ts'
 import { logViews } from '../views/logs.ts'
@@ -35,6 +36,8 @@ export const views: Endpoints<Views> = {
   ...accessViews,
   session,
   findings,
+  outage,
+  service,
   exposure,
   allDisksLost,
   plug,
@@ -67,6 +70,7 @@ export const questions: Endpoints<Questions> = {
   planImport,
   exportOffsets,
   topicDefaults,
+  planSetting,
   planPurge,
   planDeletion,
   registryBrokers,

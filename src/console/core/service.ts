@@ -1,0 +1,57 @@
+/** Whether topics can be read and written now, by the arithmetic of "Pull the plug". */
+import { outageNow } from '../../durability/index.ts'
+import type { PartitionFacts, TopicFacts } from '../../durability/index.ts'
+import type { PartitionService, Service } from '../contract/index.ts'
+import { hasSettings } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
+
+type Down = ReadonlySet<number>
+
+export function serviceOfPartition(
+  topic: TopicFacts,
+  partition: PartitionFacts,
+  down: Down,
+): PartitionService {
+  const { offline, readOnly } = outageNow(topic, partition, down)
+  if (offline) return 'offline'
+  if (readOnly) return 'readOnly'
+  const { inSync, replicas } = partition
+  if (inSync.length >= replicas.length) return 'whole'
+  return hasSettings(topic) ? 'underReplicated' : 'writesUnknown'
+}
+
+export function sumServices(partitions: readonly PartitionService[]): Service {
+  const sum = { offline: 0, readOnly: 0, writesUnknown: 0, underReplicated: 0, whole: 0 }
+  for (const it of partitions) sum[it] += 1
+  return sum
+}
+
+export function serviceOf(topics: readonly TopicFacts[], down: Down): Service {
+  return sumServices(
+    topics.flatMap((topic) => topic.partitions.map((it) => serviceOfPartition(topic, it, down))),
+  )
+}
+
+/** Gives a function for the sum of some topics. It leaves out those that the user may not describe. */
+export async function servicesIn(cluster: Cluster): Promise<(names: readonly string[]) => Service> {
+  const [{ down }, topics] = await Promise.all([cluster.nodes.get(), cluster.topics.recent()])
+  const byName = new Map(topics.map((it) => [it.topic, it]))
+  return (names) =>
+    serviceOf(
+      names.flatMap((name) => byName.get(name) ?? []),
+      down,
+    )
+}
+
+const WORST_FIRST = ['offline', 'readOnly', 'writesUnknown', 'underReplicated', 'whole'] as const
+const COUNTED_MAX = 2 ** 32
+
+export function worstOf(service: Service): PartitionService {
+  return WORST_FIRST.find((it) => service[it] > 0) ?? 'whole'
+}
+
+/** Higher is worse: first by the worst state, then by the number of partitions in it. */
+export function troubleOf(service: Service): number {
+  const worst = worstOf(service)
+  return worst === 'whole' ? 0 : service[worst] + COUNTED_MAX * (4 - WORST_FIRST.indexOf(worst))
+}
