@@ -11,9 +11,17 @@ const STAND_IN = `export const OpenedStore = {
   open: async (host, signal) => (await LOAD_STORE()).OpenedStore.open(host, signal),
 }`
 
+/** A store's way to the topics stays in the replicated log's file, and is evaluated at its first use. */
+const TOPICS_LOADER = 'src/replicated/topics/load.ts'
+const LAZY_TOPICS = `export const loadTopics = async () => (await import('./cluster-topics.ts')).ClusterTopics`
+
 export const lazyStore: Rolldown.Plugin = {
   name: 'lazy-store',
-  load: (id) => (id.replaceAll('\\', '/').endsWith(STORE_ENTRY) ? STAND_IN : null),
+  load(id) {
+    const path = id.replaceAll('\\', '/')
+    if (path.endsWith(TOPICS_LOADER)) return LAZY_TOPICS
+    return path.endsWith(STORE_ENTRY) ? STAND_IN : null
+  },
   // Jest cannot `import()`.
   renderChunk: (code, _, { format }) =>
     code.replace(

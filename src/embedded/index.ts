@@ -71,6 +71,7 @@ export type {
 export type { DamagedRange, LogRecord } from '../machine/index.ts'
 export type {
   AnyStore,
+  ClearOptions,
   CountOptions,
   EmittedEvent,
   Frozen,

@@ -1,5 +1,5 @@
 /** `openStore` of the embedded log. */
-import { META_PROPERTIES } from '../log/index.ts'
+import { LogError, META_PROPERTIES } from '../log/index.ts'
 import { checkOptions, defineBuiltIn, instrumentCommits, TUNING_OPTIONS } from '../machine/index.ts'
 import type { BuiltInMachine, Log, OpenLogOptions, OptionNames } from '../machine/index.ts'
 import { missingStore, OpenedStore, settingsOf, STORE_OPTIONS } from '../store/index.ts'
@@ -64,6 +64,10 @@ export function openStore<Tables = Record<string, unknown>, Event = unknown>(
 ): Promise<ReadableStore<Tables, Event>>
 export async function openStore(path: string, options: object): Promise<object> {
   const settings = settingsOf(path, options)
+  if (settings.inboxes.size + settings.outboxTopics.size > 0) {
+    const message = `Cannot open ${settings.label}: only a store on a cluster has inboxes, and outboxes to a topic. Move it there with 'highwater log move', and open it with highwater/log/replicated`
+    throw new LogError('INVALID', message)
+  }
   checkOptions(`open ${settings.label}`, options, {
     ...STORE_OPTIONS,
     ...LOG_OPTIONS,

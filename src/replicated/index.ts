@@ -8,3 +8,4 @@ export {
 export { ReadOnlyMachine } from './read-only/state-machine.ts'
 export { ReplicatedMachine } from './state-machine.ts'
 export { openReplicatedStore } from './open-store.ts'
+export type { StoreSeams } from './open-store.ts'

@@ -5,13 +5,22 @@ import type { ConnectionOptions } from '../client/options/index.ts'
 import { LogError } from '../log/index.ts'
 import type { BuiltInMachine } from '../machine/index.ts'
 import { OpenedStore, settingsOf } from '../store/index.ts'
-import type { AnyStore, StoreSettings } from '../store/index.ts'
+import type {
+  AnyStore,
+  InboxFunction,
+  InboxOptions,
+  InboxPosition,
+  SeekOptions,
+  StoreSettings,
+  Topics,
+} from '../store/index.ts'
 import type { Log, LogSettings } from './api.ts'
 import { asLogError } from './errors.ts'
 import type { ReplicatedLog } from './log.ts'
 import { ReadOnlyMachine } from './read-only/state-machine.ts'
 import { ReplicatedMachine } from './state-machine.ts'
 import { TIMEOUT_MS } from './storage/open.ts'
+import { loadTopics } from './topics/load.ts'
 
 /** An unknown option is refused. */
 export interface StoreOptions<Tables, Event = unknown>
@@ -19,6 +28,13 @@ export interface StoreOptions<Tables, Event = unknown>
     StoreSettings<Tables, Event>,
     ConnectionOptions,
     Omit<LogSettings, 'exclusive' | 'batchBytesMax'> {
+  /**
+   * By topic: the function that applies each of its committed records once, in the order of its partition.
+   * One that is left out keeps its positions. See docs/guides/store-and-topics.md.
+   */
+  readonly inboxes?:
+    | Readonly<Record<string, InboxFunction<Tables> | InboxOptions<Tables>>>
+    | undefined
   /** Follows a store that exists, and stores nothing but the positions of its subscribers. */
   readonly readOnly?: boolean | undefined
 }
@@ -30,6 +46,19 @@ export interface StoreOptions<Tables, Event = unknown>
 export interface Store<Tables, Event = unknown> extends AnyStore<Tables, Event> {
   /** For reading. Never commit to it or truncate it. */
   readonly log: Log
+  /**
+   * Sets where the inbox of a topic goes on, for all instances, and resolves with the new positions. Records
+   * that it goes back over count again. Rejects with LogError INVALID if the store has never read the topic.
+   */
+  seek(topic: string, options: SeekOptions): Promise<InboxPosition[]>
+}
+
+/** What `highwater/testing` puts in place of the usual. */
+export interface StoreSeams {
+  /** The cluster's time, for timers. */
+  readonly nowMs?: (() => number) | undefined
+  /** A copy that is loaded already, because simulated time cannot wait for an `import()`. */
+  readonly Store?: Pick<typeof OpenedStore, 'open'> | undefined
 }
 
 /** The store owns the client, which has all its seams, and ends it. Rejects with LogError. */
@@ -37,10 +66,16 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
   client: ClusterClient,
   name: string,
   options: Omit<StoreOptions<Tables, Event>, keyof ConnectionOptions>,
+  { nowMs, Store = OpenedStore }: StoreSeams = {},
 ): Promise<Store<Tables, Event> & { readonly log: ReplicatedLog }> {
   const settings = settingsOf(`'${name}'`, options)
   if (Reflect.get(options, 'exclusive')) {
     const message = `Cannot open ${settings.label}: it has no option 'exclusive'. All its instances may write`
+    throw new LogError('INVALID', message)
+  }
+  for (const topic of [...settings.inboxes.keys(), ...settings.outboxTopics.values()]) {
+    if (topic !== name && topic !== `${name}.meta`) continue
+    const message = `Cannot open ${settings.label}: '${topic}' is one of its own topics, so no inbox or outbox can use it. Give the store or the topic another name`
     throw new LogError('INVALID', message)
   }
   const { timeoutMs = TIMEOUT_MS, compression, onEvent, signal } = options
@@ -60,8 +95,21 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
     const message = `Cannot erase ${settings.label}: its broker ${node.host}:${node.port} is Apache Kafka, which cannot remove deleted records from its files on request`
     throw new LogError('UNSUITABLE', message)
   }
-  const store: object = await OpenedStore.open(
-    { settings, io: client.io, isShared: true, timeoutMs, onEvent, open, checkErasable },
+  let loaded: Promise<Topics> | undefined
+  const topics = () =>
+    (loaded ??= loadTopics().then((Loaded) => new Loaded(client, name, compression)))
+  const store: object = await Store.open(
+    {
+      settings,
+      io: client.io,
+      isShared: true,
+      timeoutMs,
+      onEvent,
+      open,
+      checkErasable,
+      topics,
+      nowMs,
+    },
     signal,
   )
   return store as Store<Tables, Event> & { readonly log: ReplicatedLog }

@@ -8,7 +8,7 @@ import { asNotStored, ofCommit } from '../machine/index.ts'
 import type { Attempt, Contention } from './contention.ts'
 import { hasCode } from './errors.ts'
 import { STORE_VERSIONS } from './format.ts'
-import type { StoreRecord } from './format.ts'
+import type { Claim, StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
 
 /** How long an instance waits for the first in line to write, before it drops that one from its line. */
@@ -17,6 +17,11 @@ const PATIENCE_MS = { min: 200, max: 2000 }
 const PATIENCE_COMMITS = 5
 /** After a leader could not check `ifEnd`, records go without it for so long. */
 const UNCONDITIONAL_MS = 60_000
+
+/** Where a commit takes this long, claims share the records of transactions. */
+const SLOW_COMMIT_MS = 100
+/** How long a claim waits for such a record: between two appends, and at most during one. */
+const CLAIM_WAIT_MS = { idle: 20, max: 1500 }
 
 type Decided = Omit<StoreRecord, 'writer'>
 
@@ -28,6 +33,9 @@ export class Appender {
   #serial = 0
   #commitMs = 0
   #isPassing = false
+  #appendCount = 0
+  /** Those that wait for the next record. Each function takes the promise of its commit. */
+  readonly #claims = new Map<Claim, (commit: Promise<unknown>) => void>()
   #unconditionalUntilMs = -Infinity
 
   constructor(context: StoreContext, { line, attempts }: Contention) {
@@ -42,11 +50,43 @@ export class Appender {
    * LogError, whose `mayBeStored` says whether this record may count.
    */
   async append(decided: Decided, revision: number): Promise<boolean> {
+    this.#appendCount += 1
+    try {
+      return await this.#append(decided, revision)
+    } finally {
+      this.#appendCount -= 1
+    }
+  }
+
+  /**
+   * Commits a claim on a lease. A record of its own would take a flush, and the offset at which the next
+   * transaction expects to be stored. It may resolve although the claim is not stored.
+   */
+  storeClaim(claim: Claim, signal: AbortSignal): Promise<unknown> {
+    const { machine, io } = this.#context
+    if (this.#commitMs < SLOW_COMMIT_MS) return machine.commit(claim, { signal })
+    const { idle, max } = CLAIM_WAIT_MS
+    return new Promise((resolve) => {
+      const timer = io.clock.after(this.#appendCount > 0 ? max : idle, () => {
+        this.#claims.delete(claim)
+        resolve(machine.commit(claim, { signal }))
+      })
+      this.#claims.set(claim, (commit) => {
+        timer.cancel()
+        resolve(commit.catch(() => {}))
+      })
+    })
+  }
+
+  async #append(decided: Decided, revision: number): Promise<boolean> {
     const { machine, io } = this.#context
     for (let lostAt = -1; ;) {
       try {
         if (machine.version === STORE_VERSIONS.first) await this.#migrate()
-        if (lostAt >= 0 || this.#line.length > 0) await this.#awaitTurn(lostAt)
+        // If only a claim has taken its offset, it has lost no race, and need not get in line.
+        if (lostAt >= 0) await this.#awaitBriefly(() => machine.appliedEnd > lostAt)
+        const isOvertaken = machine.state.revision !== revision || machine.appliedEnd <= lostAt
+        if ((lostAt >= 0 && isOvertaken) || this.#line.length > 0) await this.#awaitTurn(lostAt)
         if (machine.state.revision !== revision) return false
       } catch (error) {
         throw notStored(error)
@@ -91,7 +131,11 @@ export class Appender {
     let isHidden = false
     this.#attempts.add(attempt)
     try {
-      isHidden = await this.#commit({ writer, serial, revision, ...decided }, ifEnd)
+      const claims = this.#claims.size > 0 && { claims: [...this.#claims.keys()] }
+      const commit = this.#commit({ writer, serial, revision, ...claims, ...decided }, ifEnd)
+      for (const share of this.#claims.values()) share(commit)
+      this.#claims.clear()
+      isHidden = await commit
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       failure = error

@@ -79,7 +79,7 @@ export class Batch implements RunContext {
   }
 
   /** Adds the run's effects to the record. Throws TransactionError STORE_FULL. */
-  #add(run: Run, { hashes, removal }: Request): void {
+  #add(run: Run, { hashes, removal, own }: Request): void {
     const { writes, refusal, answerText } = run
     const { label, sizeBytesMax } = this.settings
     const answer = hashes === null ? '' : joinAnswer(hashes.request, refusal !== null, answerText)
@@ -90,7 +90,7 @@ export class Batch implements RunContext {
     // A full store must be able to empty its outboxes, whatever their `done` writes.
     if (
       grows &&
-      removal === null &&
+      (own?.isBoundBySize ?? removal === null) &&
       this.state.sizeBytes + this.#growthBytes + growthBytes > sizeBytesMax
     ) {
       run.hasReadPending ||= this.transactions.length > 0

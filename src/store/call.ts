@@ -16,10 +16,13 @@ const CONTEXT_OPTIONS = { requireManualDestroy: true }
 /** Loaded at the first call, so that a program without a store does not pay for it. */
 let Context: typeof AsyncResource | undefined
 
+export type Kind = Pick<Request, 'removal' | 'own'>
+
 export class Call implements Request {
   readonly work: Work
   readonly hashes: Request['hashes']
   readonly removal: Removal | null
+  readonly own: Request['own']
   readonly deadlineMs: number
   /** Null until its function has run, and again if that run does not count. */
   outcome: Outcome | null = null
@@ -34,12 +37,13 @@ export class Call implements Request {
   readonly #stopListening: (() => void) | null = null
 
   /** Throws LogError INVALID, ABORTED. */
-  constructor(work: Work, options: TransactOptions, deadlineMs: number, removal: Removal | null) {
+  constructor(work: Work, options: TransactOptions, deadlineMs: number, { removal, own }: Kind) {
     checkFunction('transact', work)
     checkOptions('transact', options, TRANSACT_OPTIONS)
     this.work = work
     this.hashes = checkedHashes(options)
     this.removal = removal
+    this.own = own
     this.deadlineMs = deadlineMs
     const { signal } = options
     if (signal !== undefined) {

@@ -62,9 +62,64 @@ export interface SendOptions {
   /**
    * Tells this message from the others that its transaction sends to the outbox, such as 'fee' or a
    * recipient. If the request is applied again after a restore, the same part gets the same id. Messages
-   * without a part are told apart by their order.
+   * without a part are told apart by their order. In `transact` it needs an `id`.
    */
   readonly part?: string
+  /**
+   * The messages of one key are handled one after the other, at any `concurrency`. In a topic it is the
+   * record's key, and chooses the partition as Java's producer does.
+   */
+  readonly key?: string | Uint8Array
+  /**
+   * The message enters the outbox at this time, a Date or milliseconds since 1970. Until then it holds up
+   * nothing, and `cancel` takes it back. On a cluster a broker's clock counts.
+   */
+  readonly at?: Date | number
+  /** The record's headers in a topic, beside `hw.id`, which has the message's id. */
+  readonly headers?: Readonly<Record<string, string | Uint8Array | null>> | undefined
+}
+
+/** What the function of an inbox gets. It may get a record again, so do not change its bytes. */
+export interface InboxRecord {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  /** -1 if the record has no time. */
+  readonly timestampMs: number
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+  readonly headers: ReadonlyArray<{ readonly key: string; readonly value: Buffer | null }>
+}
+
+/**
+ * A synchronous function that runs in the transaction that advances the inbox's position. If it throws or
+ * refuses, the event `log.inbox.failed` reports that, and its partition waits for the retry. To pass over
+ * a record, return.
+ */
+export type InboxFunction<Tables> = (tx: Transaction<Tables>, record: InboxRecord) => void
+
+/** Any other option is refused. */
+export interface InboxOptions<Tables> {
+  readonly apply: InboxFunction<Tables>
+  /**
+   * A new inbox begins at the first record of this time or later, or else at the topic's end. Default: at
+   * its start. It has no effect once the store has positions in the topic.
+   */
+  readonly from?: Date | number | undefined
+}
+
+/** Any other option is refused. */
+export interface SeekOptions {
+  /** A Date means the first record of that time or later. A number is an offset, and needs `partition`. */
+  readonly to: 'start' | 'end' | Date | number
+  /** Default: all. */
+  readonly partition?: number | undefined
+}
+
+/** The offset that an inbox reads next. */
+export interface InboxPosition {
+  readonly partition: number
+  readonly offset: number
 }
 
 /** What the handler of an outbox gets. */
@@ -80,6 +135,10 @@ export interface OutboxMessage<Value> {
    */
   readonly sequence: number
   readonly value: Value
+  /** Only if it was sent with one. */
+  readonly key?: Buffer
+  /** Only if it has any. */
+  readonly headers?: InboxRecord['headers']
   /** From 1. Each instance counts its own attempts, since it has opened the store. */
   readonly attempt: number
   /**
@@ -92,6 +151,11 @@ export interface OutboxMessage<Value> {
 /** Any other option is refused. With none at all, this program only sends to the outbox. */
 export interface OutboxOptions<Tables, Value, Result = unknown> {
   /**
+   * On a cluster: publishes each message once to this topic, which must exist. A value becomes JSON, bytes
+   * stay as they are, and null is no value. It takes no other option.
+   */
+  readonly topic?: string
+  /**
    * Runs at least once for each message, after that is durable. When it returns, the message is deleted.
    * If it throws, returns an Error or times out, the event `log.outbox.failed` reports that, and it runs again after a
    * pause of 100 ms to 30 s. To give up, return.
@@ -101,14 +165,15 @@ export interface OutboxOptions<Tables, Value, Result = unknown> {
    * A synchronous function that runs in the transaction that deletes the message. It gets a copy
    * of the result of `handle`, which must then be JSON or undefined. Its writes are stored exactly once. They may exceed `sizeBytesMax`. If it fails, the event
    * `log.outbox.unfinished` reports that, and it is retried without `handle`. Once an instance with a `done`
-   * has opened the outbox, no instance without one handles its messages.
+   * has opened the outbox, no instance without one handles its messages. Without `handle` it runs as soon as
+   * the message is in the outbox, which makes a timer of one that has `at`.
    */
   readonly done?:
     | ((tx: Transaction<Tables>, result: Result, message: OutboxMessage<Value>) => void)
     | undefined
   /**
    * How many messages are handled at a time, up to 10,000. With the default of 1 they keep their order,
-   * and one that fails holds up the rest.
+   * and one that fails holds up the rest. With more, only those of one `key` do.
    */
   readonly concurrency?: number | undefined
   /** How long one call of `handle` may take, up to a day. Default 30 s. */
@@ -123,6 +188,11 @@ export interface CountOptions {
   readonly after?: string | undefined
   /** Only the keys less than this one. */
   readonly before?: string | undefined
+}
+
+export interface ClearOptions extends CountOptions {
+  /** At most so many rows, those with the lowest keys. Default: all. */
+  readonly limit?: number | undefined
 }
 
 /** For the next page, pass the last key that you got as `after`, or with `reverse` as `before`. */
@@ -176,14 +246,21 @@ export interface Transaction<Tables> extends TableReader<Tables> {
   /** Removes the row, if there is one. */
   delete<Table extends string>(table: Table & keyof Tables, key: RowKey<Tables, Table>): void
   /**
-   * Adds a JSON value to an outbox, and returns the message's id. Its handler gets it once this
-   * transaction is durable. It cannot be cancelled. Throws LogError INVALID for an unknown outbox.
+   * Removes all rows of a table or a range, and returns their number. Their keys may have 6 MiB, beside the
+   * transaction's 1 MiB, where each counts with the table's name and 9 bytes. Beyond that, pass `limit`.
+   */
+  clear(table: Exclude<keyof Tables, OutboxName<Tables>> & string, options?: ClearOptions): number
+  /**
+   * Adds a JSON value or bytes to an outbox, and returns the message's id. Its handler gets it once this
+   * transaction is durable. Throws LogError INVALID for an unknown outbox.
    */
   send<Name extends keyof Tables & string>(
     outbox: Name,
     value: MessageOf<Tables[Name]> | Frozen<MessageOf<Tables[Name]>>,
     options?: SendOptions,
   ): string
+  /** Takes back a message that waits for its `at`. False if there is none, as when it is in the outbox already. */
+  cancel(outbox: keyof Tables & string, id: string): boolean
   /**
    * Ends the function, and discards its writes and messages. `transact` rejects with TransactionError
    * REFUSED, whose message is `reason`. So does each repeat of its `id`.
@@ -362,7 +439,7 @@ export interface ReadableStore<Tables, Event = unknown> extends AsyncDisposable 
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** The type for code that takes an embedded or a replicated store. They differ only in `log`. */
+/** The type for code that takes an embedded or a replicated store. They differ in `log` and `seek`. */
 export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables, Event> {
   /**
    * Runs a synchronous function as one strictly serializable transaction of up to 1 MiB. Resolves with
@@ -379,7 +456,7 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
     options?: TransactOptions,
   ): Promise<Result>
   /**
-   * Gives up a message: it is deleted, and `done` does not run. It may have been handled, or be with a
+   * Gives up a message, also a timed one: it is deleted, and `done` does not run. It may have been handled, or be with a
    * handler right now. Resolves with false if no such message waits. Rejects as {@link transact} does.
    */
   discard(outbox: keyof Tables & string, id: string): Promise<boolean>

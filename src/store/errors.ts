@@ -61,3 +61,8 @@ export function describeThrown(error: unknown): string {
   if (error instanceof LogError) return error.message
   return error instanceof Error ? (error.stack ?? error.message) : nodeUtil().inspect(error)
 }
+
+/** For a failure of the cluster, whose stack says nothing. */
+export function messageOfThrown(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -20,6 +20,23 @@ export interface Effects {
   readonly events?: readonly unknown[]
 }
 
+/** Has the last error of each outbox and inbox that fails, as a {@link StoredError}. */
+export const ERRORS_TABLE = 'highwater:errors'
+
+export interface StoredError {
+  readonly message: string
+  /** When the first error was stored, by its writer's clock. */
+  readonly sinceMs: number
+  /** Of the message that has failed. */
+  readonly id?: string
+}
+
+/** Claims, renews or releases an outbox or an inbox. This changes no state: see `outbox/lease.ts`. */
+export interface Claim {
+  readonly writer: string
+  readonly lease: { readonly outbox: string; readonly seenEnd: number; readonly holds: boolean }
+}
+
 export interface StoreRecord<Transaction = Effects> {
   /** Random for each opening. */
   readonly writer: string
@@ -31,8 +48,10 @@ export interface StoreRecord<Transaction = Effects> {
   readonly waits?: true
   /** The writer has had its turn, and goes to the end of the line. */
   readonly rejoins?: true
-  /** The writer claims, renews or releases an outbox. This changes no state: see `outbox/lease.ts`. */
-  readonly lease?: { readonly outbox: string; readonly seenEnd: number; readonly holds: boolean }
+  /** The record is a {@link Claim}. */
+  readonly lease?: Claim['lease']
+  /** Claims that share this record. They count even if it has lost. */
+  readonly claims?: readonly Claim[]
   /** The position on which the rest was decided. A record without it changes no state. */
   readonly after?: string
   readonly storeId?: string

@@ -18,6 +18,7 @@ import type { Settings } from './settings.ts'
 import { Shrinking } from './shrinking.ts'
 import { freezeState, stateDecoder } from './snapshot.ts'
 import { StoreState } from './state.ts'
+import type { Topics } from './topics.ts'
 
 export type StoreMachine = AnyStateMachine<StoreState, StoreRecord>
 
@@ -40,13 +41,20 @@ export interface StoreHost {
   open(rules: BuiltInMachine): Promise<OpenedParts>
   /** Rejects with LogError if an erasure is sure to fail. */
   readonly checkErasable?: () => Promise<void>
+  /** Only on a cluster. The first call loads their code. */
+  readonly topics?: () => Promise<Topics>
+  /** A test cluster's time, by which timers are due in place of a broker's. */
+  readonly nowMs?: (() => number) | undefined
 }
 
 /** What the parts of an open store share. */
 export interface StoreContext
   extends
     Omit<OpenedParts, 'machine'>,
-    Pick<StoreHost, 'settings' | 'io' | 'isShared' | 'timeoutMs' | 'checkErasable'> {
+    Pick<
+      StoreHost,
+      'settings' | 'io' | 'isShared' | 'timeoutMs' | 'checkErasable' | 'topics' | 'nowMs'
+    > {
   readonly machine: StoreMachine
   readonly report: (event: LogEvent) => void
 }

@@ -4,6 +4,12 @@ export type {
   CountOptions,
   EmittedEvent,
   Frozen,
+  ClearOptions,
+  InboxFunction,
+  InboxOptions,
+  InboxPosition,
+  InboxRecord,
+  SeekOptions,
   ListOptions,
   MessageOf,
   Outbox,
@@ -32,3 +38,4 @@ export { missingStore, TransactionError } from './errors.ts'
 export type { TransactionErrorCode } from './errors.ts'
 export { settingsOf, STORE_OPTIONS } from './settings.ts'
 export { OpenedStore } from './store.ts'
+export type { Fetched, FetchedRecord, Place, TopicLayout, Topics } from './topics.ts'

@@ -3,7 +3,9 @@ import { READER_NAME } from '../machine/index.ts'
 import type { OptionNames } from '../machine/index.ts'
 import type { StoreSettings, Subscriber } from './contracts.ts'
 import { invalid } from './errors.ts'
-import { handlerOf } from './outbox/settings.ts'
+import { inboxOf } from './inbox/settings.ts'
+import type { InboxSettings } from './inbox/settings.ts'
+import { receiverOf } from './outbox/settings.ts'
 import type { Handler } from './outbox/settings.ts'
 import type { AnyTables } from './view.ts'
 
@@ -30,6 +32,10 @@ export interface Settings {
   readonly tables: ReadonlySet<string>
   /** Null for an outbox that this program declares without a handler. */
   readonly outboxes: ReadonlyMap<string, Handler | null>
+  /** The topics of those that it publishes. */
+  readonly outboxTopics: ReadonlyMap<string, string>
+  /** By topic. */
+  readonly inboxes: ReadonlyMap<string, InboxSettings>
   readonly subscribers: ReadonlyMap<string, Subscriber<AnyTables>>
   readonly isReadOnly: boolean
   readonly mayCreate: boolean
@@ -41,7 +47,7 @@ export interface Settings {
 /** Throws LogError INVALID. */
 export function settingsOf(name: string, unchecked: object | undefined): Settings {
   const options: Readonly<Record<string, unknown>> = { ...unchecked }
-  const { tables, outboxes = {}, subscribers = {}, create = true } = options
+  const { tables, outboxes = {}, inboxes = {}, subscribers = {}, create = true } = options
   const label = `the store ${name}`
   const refuse = (problem: string): Error => invalid(`open ${label}`, problem)
   if (
@@ -63,28 +69,30 @@ export function settingsOf(name: string, unchecked: object | undefined): Setting
     throw refuse(`${key} is ${found}, need a number from ${min} to ${max}`)
   }
   const isReadOnly = options['readOnly'] === true
-  if (
-    typeof outboxes !== 'object' ||
-    outboxes === null ||
-    Symbol.iterator in outboxes ||
-    outboxes instanceof Promise
-  )
+  if (!isMapOfNames(outboxes))
     throw refuse('outboxes needs an object with the options of each outbox, such as { mails: {} }')
   const outboxHandlers = new Map<string, Handler | null>()
+  const outboxTopics = new Map<string, string>()
   for (const [key, value] of Object.entries(outboxes)) {
     if (!TABLE_NAME.test(key))
       throw refuse(`the name of an outbox needs 1 to 200 letters, digits, '.', '_' and '-'`)
     if (tables.includes(key)) throw refuse(`'${key}' is in outboxes. Leave it out of tables`)
-    const handler = handlerOf(key, value)
+    const handler = receiverOf(key, value)
     if (handler !== null && isReadOnly)
       throw refuse(`with readOnly it cannot delete what '${key}' has handled. Pass {} to list it`)
-    outboxHandlers.set(key, handler)
+    outboxHandlers.set(key, typeof handler === 'string' ? null : handler)
+    if (typeof handler === 'string') outboxTopics.set(key, handler)
   }
+  if (!isMapOfNames(inboxes)) throw refuse('inboxes needs an object with a function for each topic')
+  const readers = new Map(Object.entries(inboxes).map(([key, value]) => [key, inboxOf(key, value)]))
+  if (readers.size > 0 && isReadOnly) throw refuse('with readOnly it cannot apply an inbox')
   return {
     name,
     label,
     tables: new Set(tables as string[]),
     outboxes: outboxHandlers,
+    outboxTopics,
+    inboxes: readers,
     subscribers: handlers,
     isReadOnly,
     mayCreate: create && !isReadOnly,
@@ -92,6 +100,11 @@ export function settingsOf(name: string, unchecked: object | undefined): Setting
     sizeBytesMax: numberOf('sizeBytesMax', 256 * MIB, 1, 1024 * MIB),
     snapshotBytes: numberOf('snapshotBytes', 4 * MIB, 1, Infinity),
   }
+}
+
+function isMapOfNames(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false
+  return !(Symbol.iterator in value || value instanceof Promise)
 }
 
 /** Throws LogError INVALID. */

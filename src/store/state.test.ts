@@ -76,7 +76,7 @@ test.each(seeds(1, 3, 100))(
           return isRefused ? tx.refuse('no') : 'yes'
         }
         const { value } = batch.decide(
-          { work, hashes: hashesOf(`${offset} ${index}`, 1), removal: null },
+          { work, hashes: hashesOf(`${offset} ${index}`, 1), removal: null, own: null },
           null,
         )
         expect(String(value)).toBe(isRefused ? 'TransactionError: no' : 'yes')

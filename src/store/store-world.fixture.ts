@@ -11,7 +11,7 @@ import { actAsApacheKafka, LIST, LogWorld } from '../replicated/log-world.fixtur
 import type { List } from '../replicated/log-world.fixture.ts'
 import { storeEarlierRecord } from './earlier-records.fixture.ts'
 import type { EarlierRecord } from './earlier-records.fixture.ts'
-import type { Outbox, StoreSettings } from './index.ts'
+import type { InboxFunction, InboxOptions, Outbox, StoreSettings } from './index.ts'
 
 export interface Tables {
   cents: number
@@ -23,7 +23,10 @@ export type Tx = Transaction<Tables>
 export type TestStore = AnyStore<Tables> & {
   readonly log: { start: number; end: number; close(): Promise<void> }
 }
-type Options = Partial<StoreSettings<Tables>> & { readonly readOnly?: boolean }
+type Options = Partial<StoreSettings<Tables>> & {
+  readonly readOnly?: boolean
+  readonly inboxes?: Record<string, InboxFunction<Tables> | InboxOptions<Tables>>
+}
 
 export interface Place {
   readonly world: LogWorld

@@ -11,6 +11,8 @@ import type { CallOptions } from '../machine/index.ts'
 import { Contention } from './contention.ts'
 import type {
   AnyStore,
+  InboxPosition,
+  SeekOptions,
   StoreEraseOptions,
   StoreStats,
   StoreView,
@@ -24,7 +26,8 @@ import { STORE_VERSIONS } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import { rulesOf } from './host.ts'
 import type { StoreContext, StoreHost, StoreMachine } from './host.ts'
-import { isProgramTable, outboxOf } from './outbox/format.ts'
+import { seek } from './inbox/seek.ts'
+import { isMessageTable, isProgramTable } from './outbox/format.ts'
 import type { Lease } from './outbox/lease.ts'
 import { leasesFor, OpenedOutboxes } from './outbox/outboxes.ts'
 import { Stopwatch } from './stopwatch.ts'
@@ -40,6 +43,7 @@ const MIGRATION_WAIT_MS = 5000
 const WRITE_METHODS = [
   'transact',
   'discard',
+  'seek',
   'subscribers',
   'removeSubscriber',
   'snapshot',
@@ -127,6 +131,12 @@ export class OpenedStore implements AnyStore<AnyTables> {
     return this.#outboxes.discard(outbox, id)
   }
 
+  seek(topic: string, options: SeekOptions): Promise<InboxPosition[]> {
+    refuseInTransaction('seek')
+    if (this.#isClosed) return Promise.reject(closed(this.#context.settings.label))
+    return seek(this.#context, this.#transactor, topic, options)
+  }
+
   sync(options?: CallOptions): Promise<void> {
     return this.#context.machine.sync(options)
   }
@@ -149,7 +159,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
     const { sizeBytesMax } = this.#context.settings
     let rowCount = 0
     for (const [name, { size }] of tables)
-      if (isProgramTable(name) || outboxOf(name) !== null) rowCount += size
+      if (isProgramTable(name) || isMessageTable(name)) rowCount += size
     return { sizeBytes, sizeBytesMax, rowCount, idCount: answers.count }
   }
 

@@ -1,34 +1,61 @@
 /** Implements {@link Transaction}: one run of a function, on the state and the pending writes. */
 import { manualPage } from '../base/index.ts'
+import { hostInstrumentation } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
-import { checkOptions } from '../machine/index.ts'
-import type { ListOptions, SendOptions, Transaction } from './contracts.ts'
+import type { ClearOptions, ListOptions, Transaction } from './contracts.ts'
 import { Copies } from './copies.ts'
 import { invalid, TransactionError } from './errors.ts'
-import type { Write } from './format.ts'
+import { ERRORS_TABLE } from './format.ts'
+import type { StoredError, Write } from './format.ts'
 import type { StoreHost } from './host.ts'
 import {
-  derivedId,
   DONE_TABLE,
   LACKS_DONE,
-  messageKey,
-  nextSequence,
+  messageTables,
   outboxTable,
   parseMessageKey,
   SEQUENCES_TABLE,
 } from './outbox/format.ts'
+import { mergedMessages } from './outbox/messages.ts'
+import { Sender } from './outbox/sender.ts'
+import type { RawRows } from './outbox/sender.ts'
 import { SortedMap } from './sorted-map.ts'
 import { growthOf } from './state.ts'
 import type { StoreState } from './state.ts'
 import { textOf } from './values.ts'
-import { checkOutbox, refuseOptions, Rows } from './view.ts'
+import {
+  checkListOptions,
+  CLEAR_OPTIONS,
+  rangeOf,
+  refuseOptions,
+  Rows,
+  synchronous,
+} from './view.ts'
 import type { AnyTables, Entries, KeyRange } from './view.ts'
 
 const TRANSACTION_BYTES_MAX = 1024 * 1024
+/** What `clear` may delete on top of that. With it a record still fits into a batch of the log. */
+const CLEARED_BYTES_MAX = 6 * 1024 * 1024
 /** The brackets, quotes and commas that a write adds to a record. */
 const WRITE_BYTES = 9
 
 export type Work = (tx: Transaction<AnyTables>) => unknown
+
+/** What the store's own transactions get in place of a `tx`. It reaches every table. */
+export interface OwnTransaction extends RawRows {
+  readonly sender: Sender
+  from(table: string): Entries
+  /** Writes nothing if there is no such row. */
+  remove(table: string, key: string): void
+  clear(table: string, range: KeyRange): void
+  sizeBytes(): number
+  /**
+   * Runs a function of the program, under the rules of a transaction of its own.
+   *
+   * @param origin what the ids of its messages derive from
+   */
+  lend(origin: string, work: Work): void
+}
 
 /** The message that a transaction deletes before its function runs: one that was handled, or is discarded. */
 export type Removal =
@@ -43,6 +70,8 @@ export interface Request {
   readonly work: Work
   readonly hashes: { readonly id: string; readonly request: string } | null
   readonly removal: Removal | null
+  /** Set if `work` is the store's own, and takes an {@link OwnTransaction}. */
+  readonly own: { readonly isBoundBySize: boolean } | null
 }
 
 export interface PendingWrite extends Write {
@@ -91,10 +120,10 @@ export class Run extends Rows {
   /** Set once its function has returned without an error. */
   #succeeded: Request | null = null
   #copies: Copies | undefined
+  #sender: Sender | undefined
   /** What the ids of its messages derive from. Without it they are random. */
   #origin: string | undefined
-  /** By outbox: how many messages it has sent without a part, and the parts of the others. */
-  #sent: Map<string, { count: number; readonly parts: Set<string> }> | undefined
+  #clearedBytes = 0
 
   constructor(context: RunContext) {
     super(context.state, context.settings.tables, context.settings.outboxes)
@@ -103,7 +132,7 @@ export class Run extends Rows {
 
   /** Runs the function, and keeps a refusal in `refusal`. If it throws, call {@link discard}. */
   execute(request: Request): void {
-    const { work, hashes, removal } = request
+    const { work, hashes, removal, own } = request
     this.#origin = hashes?.request
     if (removal !== null) {
       const outcome = this.#remove(removal)
@@ -113,9 +142,8 @@ export class Run extends Rows {
     // oxlint-disable-next-line no-this-alias -- functions are synchronous, so one runs at a time
     running = this
     try {
-      const result = this.lendTo(work, this.#facade())
-      if (this.#failure !== null) throw this.#failure
-      this.#copies?.checkAllSet((table, key) => this.textAt(table, key) === undefined)
+      const result = this.lendTo(work, (own ? this.#ownFacade() : this.#facade()) as never)
+      this.#checkFinished()
       if (result !== undefined && removal === null)
         this.answerText = textOf(result, 'return the result')
       this.#succeeded = request
@@ -130,6 +158,12 @@ export class Run extends Rows {
     this.#countBytes(Buffer.byteLength(this.answerText))
   }
 
+  #checkFinished(): void {
+    if (this.#failure !== null) throw this.#failure
+    this.#copies?.checkAllSet((table, key) => this.textAt(table, key) === undefined)
+    this.#copies = undefined
+  }
+
   /** By how much its writes change the size of the rows. */
   growthBytes(): number {
     let bytes = 0
@@ -142,7 +176,7 @@ export class Run extends Rows {
       pendingOf(this.#context, write.table).put(write.key, write.replaced)
       this.#countRows(write.table, write.text, textBefore(write))
     }
-    this.sizeBytes = 0
+    this.sizeBytes = this.#clearedBytes = 0
     this.#succeeded = null
   }
 
@@ -231,9 +265,49 @@ export class Run extends Rows {
         this.#guard(() => this.#set(table, key, value, options)),
       delete: (table: string, key: string, options?: unknown) =>
         this.#guard(() => this.#delete(table, key, options)),
-      send: (outbox, value, options) => this.#guard(() => this.#send(outbox, value, options)),
+      clear: (table, options) => this.#guard(() => this.#clearRows(table, options)),
+      send: (outbox, value, options) => this.#guard(() => this.#mail.send(outbox, value, options)),
+      cancel: (outbox, id) => this.#guard(() => this.#mail.cancel(outbox, id)),
       refuse: (reason) => this.#guard(() => this.#refuse(reason)),
     }
+  }
+
+  #ownFacade(): OwnTransaction {
+    const tx = this.#facade()
+    const sender = this.#mail
+    return {
+      ...this.#rawRows(),
+      sender,
+      from: (table) => this.entriesFrom(table, ''),
+      remove: (table, key) => {
+        if (this.textAt(table, key) !== undefined) this.#write(table, key, undefined)
+      },
+      clear: (table, range) => void this.#clear(table, range, Infinity),
+      sizeBytes: () => this.sizeBytes,
+      lend: (origin, work) => {
+        sender.begin(origin, hostInstrumentation() !== null)
+        const result = synchronous(work(tx))
+        if (result instanceof Error) throw result
+        this.#checkFinished()
+      },
+    }
+  }
+
+  #rawRows(): RawRows {
+    return {
+      get: (table, key) => this.textAt(table, key),
+      put: (table, key, text) => this.#write(table, key, text),
+      count: (table) => this.countIn(table, { first: '', end: undefined }),
+    }
+  }
+
+  /** Made at its first use, because most transactions send nothing. */
+  get #mail(): Sender {
+    if (this.#sender === undefined) {
+      this.#sender = new Sender(this.#rawRows(), this.#context, this.state.storeId)
+      this.#sender.begin(this.#origin)
+    }
+    return this.#sender
   }
 
   #guard<T>(call: () => T): T {
@@ -256,7 +330,7 @@ export class Run extends Rows {
     if (options !== undefined)
       throw invalid(
         `set a row of '${table}'`,
-        `set takes no options, and rows do not expire. In place of a ttl, store a deadline: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`,
+        `set takes no options, and rows do not expire. In place of a ttl, send a timer: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`,
       )
     this.#copies?.onSet(table, key, value, text, () => this.textAt(table, key))
     this.#write(table, key, text)
@@ -268,73 +342,59 @@ export class Run extends Rows {
     this.#write(table, key, undefined)
   }
 
-  #send(outbox: string, value: unknown, options: SendOptions = {}): string {
-    const { settings, io } = this.#context
-    const action = `send to '${outbox}'`
-    checkOutbox(action, settings.outboxes, outbox)
-    // The opening has checked this, but another instance may use the name for a table since.
-    if (this.countIn(outbox, { first: '', end: undefined }) > 0)
-      throw invalid(
-        action,
-        'another program has given a table of that name rows. Rename one of the two',
-      )
-    const text = textOf(value, action)
-    const part = this.#partOf(action, outbox, options)
-    const id =
-      this.#origin === undefined
-        ? Buffer.from(io.entropy.randomBytes(16)).toString('hex')
-        : derivedId(this.state.storeId, this.#origin, outbox, part)
-    const sequence = nextSequence(
-      Number(this.textAt(SEQUENCES_TABLE, outbox) ?? 0),
-      io.clock.wallMs(),
-    )
-    const hasDone = this.#hasDone(outbox) || this.textAt(DONE_TABLE, outbox) !== undefined
-    this.#write(SEQUENCES_TABLE, outbox, String(sequence))
-    this.#write(outboxTable(outbox), messageKey(sequence, id, hasDone), text)
-    return id
+  #clearRows(table: string, options: ClearOptions = {}): number {
+    this.checkRow(table, '')
+    checkListOptions(`clear the table '${table}'`, options, CLEAR_OPTIONS)
+    // An undefined bound, as from a missing parameter, would widen the range to the whole table.
+    const [missing] =
+      Object.entries(options).find(([name, it]) => it === undefined && name !== 'limit') ?? []
+    if (missing !== undefined)
+      throw invalid(`clear the table '${table}'`, `${missing} is undefined, need a string`)
+    return this.#clear(table, rangeOf(options), options.limit ?? Infinity)
   }
 
-  #hasDone(outbox: string): boolean {
-    return this.#context.settings.outboxes.get(outbox)?.done !== undefined
-  }
-
-  /** What tells a new message from the others of this run: its part, or else its number. */
-  #partOf(action: string, outbox: string, options: SendOptions): string | number {
-    checkOptions(action, options, { part: true })
-    const sent = this.#sent?.get(outbox) ?? { count: 0, parts: new Set<string>() }
-    ;(this.#sent ??= new Map()).set(outbox, sent)
-    if (!('part' in options)) return sent.count++
-    const { part } = options
-    if (typeof part !== 'string') throw invalid(action, `part is ${typeof part}, need a string`)
-    if (sent.parts.has(part))
-      throw invalid(
-        action,
-        'this transaction has sent that part already. Give each message its own',
-      )
-    sent.parts.add(part)
-    return part
+  /** The record has an ordinary deletion for each row, so subscribers hear of each. */
+  #clear(table: string, { first, end }: KeyRange, limit: number): number {
+    const keys: string[] = []
+    for (const [key] of this.entriesFrom(table, first)) {
+      if (keys.length === limit || (end !== undefined && key >= end)) break
+      this.#clearedBytes += WRITE_BYTES + table.length + Buffer.byteLength(key)
+      if (this.#clearedBytes > CLEARED_BYTES_MAX) {
+        const message = `Cannot clear the table '${table}': the keys have more than ${CLEARED_BYTES_MAX} bytes. Pass a limit of at most ${keys.length}, and repeat the transaction until clear gives 0`
+        throw new LogError('TOO_LARGE', message)
+      }
+      keys.push(key)
+    }
+    for (const key of keys) this.#write(table, key, undefined)
+    return keys.length
   }
 
   #remove(removal: Removal): RemovalOutcome {
-    const table = outboxTable(removal.outbox)
-    const key = 'key' in removal ? removal.key : this.#findMessage(table, removal.id)
-    if (key === undefined || this.textAt(table, key) === undefined) return 'missing'
-    if ('key' in removal && removal.mustBeFirst && !this.#isFirstMessage(table, key))
-      return 'notFirst'
-    // Another instance may have brought a `done` while the handler ran.
-    if (
-      'key' in removal &&
-      !this.#hasDone(removal.outbox) &&
-      this.textAt(DONE_TABLE, removal.outbox)
-    )
-      throw invalid('delete the message', LACKS_DONE)
+    const { outbox } = removal
+    if ('id' in removal && this.#mail.cancel(outbox, removal.id)) return 'removed'
+    const tables = messageTables(outbox)
+    const key = 'key' in removal ? removal.key : this.#findMessage(outbox, removal.id)
+    const table = key && tables.find((it) => this.textAt(it, key) !== undefined)
+    if (!key || !table) return 'missing'
+    if ('key' in removal) {
+      if (removal.mustBeFirst && !tables.every((it) => this.#isFirstMessage(it, key)))
+        return 'notFirst'
+      // Another instance may have brought a `done` while the handler ran.
+      const hasDone = this.#context.settings.outboxes.get(outbox)?.done !== undefined
+      if (!hasDone && this.textAt(DONE_TABLE, outbox))
+        throw invalid('delete the message', LACKS_DONE)
+    }
     this.#origin = parseMessageKey(key).id
     this.#write(table, key, undefined)
+    const error = this.textAt(ERRORS_TABLE, outboxTable(outbox))
+    if (error !== undefined && (JSON.parse(error) as StoredError).id === this.#origin)
+      this.#write(ERRORS_TABLE, outboxTable(outbox), undefined)
     return 'removed'
   }
 
-  #findMessage(table: string, id: string): string | undefined {
-    for (const [key] of this.entriesFrom(table, '')) if (key.endsWith(id)) return key
+  #findMessage(outbox: string, id: string): string | undefined {
+    for (const [key] of mergedMessages(outbox, (table) => this.entriesFrom(table, '')))
+      if (key.endsWith(id)) return key
     return undefined
   }
 
@@ -377,7 +437,7 @@ export class Run extends Rows {
 
   #countBytes(bytes: number): void {
     this.sizeBytes += bytes
-    if (this.sizeBytes <= TRANSACTION_BYTES_MAX) return
+    if (this.sizeBytes - this.#clearedBytes <= TRANSACTION_BYTES_MAX) return
     const message = `Cannot store the transaction: its writes, messages and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
     throw new LogError('TOO_LARGE', message)
   }

@@ -9,13 +9,14 @@ import { LogError } from '../log/index.ts'
 import { Appender, notStored } from './appender.ts'
 import { Batch, knownOutcome } from './batch.ts'
 import { Call } from './call.ts'
+import type { Kind } from './call.ts'
 import type { Contention } from './contention.ts'
 import type { TransactOptions } from './contracts.ts'
 import { invalid } from './errors.ts'
-import type { StoreRecord } from './format.ts'
+import type { Claim, StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
 import type { Stopwatch } from './stopwatch.ts'
-import type { Removal, RemovalOutcome, Work } from './transaction.ts'
+import type { OwnTransaction, Removal, RemovalOutcome, Work } from './transaction.ts'
 
 /** A batch takes no further call once it has this many, or this many bytes. */
 const BATCH_CALLS = 1024
@@ -26,6 +27,8 @@ const ADVANCE_MS = { busy: 1000, idleMin: 250, idleMax: 60_000 }
 const CHORE_WAIT_MS = 1000
 /** Fractions of `sizeBytesMax`: a warning comes above the first, and again once it was below the second. */
 const FILLING = { warns: 0.8, resets: 0.7 }
+
+const OF_PROGRAM: Kind = { removal: null, own: null }
 
 type Fields = Pick<StoreRecord, 'storeId' | 'dropAnswers' | 'elapsedMs' | 'transactions'>
 
@@ -59,10 +62,10 @@ export class Transactor {
   }
 
   /** Throws LogError for wrong arguments. */
-  transact(work: Work, options: TransactOptions, removal: Removal | null = null): Promise<unknown> {
+  transact(work: Work, options: TransactOptions, kind = OF_PROGRAM): Promise<unknown> {
     const { io, timeoutMs } = this.#context
     const deadlineMs = timeoutMs === Infinity ? timeoutMs : io.clock.monotonicMs() + timeoutMs
-    const call = new Call(work, options, deadlineMs, removal)
+    const call = new Call(work, options, deadlineMs, kind)
     try {
       call.outcome = knownOutcome(this.#context.machine.state, call)
     } catch (error) {
@@ -81,7 +84,20 @@ export class Transactor {
 
   /** Deletes a message, and runs `work` in the same transaction if it has. Rejects as `transact` does. */
   removeMessage(removal: Removal, work: Work): Promise<RemovalOutcome> {
-    return this.transact(work, {}, removal) as Promise<RemovalOutcome>
+    return this.transact(work, {}, { removal, own: null }) as Promise<RemovalOutcome>
+  }
+
+  /** Runs one of the store's own transactions, which may exceed `sizeBytesMax`. Rejects as `transact` does. */
+  async transactOwn(
+    work: (own: OwnTransaction) => void,
+    own = { isBoundBySize: false },
+  ): Promise<void> {
+    await this.transact(work as unknown as Work, {}, { removal: null, own })
+  }
+
+  /** See {@link Appender.storeClaim}. */
+  storeClaim(claim: Claim, signal: AbortSignal): Promise<unknown> {
+    return this.#appender.storeClaim(claim, signal)
   }
 
   /** Stores one of the store's own records. `decide` is asked again after a conflict, and may give null. */

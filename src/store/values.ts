@@ -1,6 +1,9 @@
-/** A store keeps each value as JSON text, so whoever reads one gets a copy of their own. */
+/** Checks a program's values. A store keeps each as JSON text, so whoever reads one gets a copy of their own. */
 import { lostByJson } from '../base/index.ts'
 import { invalid } from './errors.ts'
+
+const TIME_MS_MAX = 8.64e15
+const TOPIC_NAME = /^[\w.-]{1,249}$/
 
 /**
  * Throws LogError INVALID for what JSON cannot keep.
@@ -29,4 +32,23 @@ export function canonicalTextOf(value: unknown): string {
       text += `${text && ','}${JSON.stringify(key)}:${canonicalTextOf(child)}`
   }
   return `{${text}}`
+}
+
+export function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === 'Uint8Array'
+}
+
+/** Whole milliseconds since 1970, and none before the given time. Throws LogError INVALID. */
+export function timeOf(value: unknown, action: string, option: string): number {
+  const isDate = Object.prototype.toString.call(value) === '[object Date]'
+  const timeMs = isDate ? Number(value) : value
+  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= TIME_MS_MAX) return Math.ceil(timeMs)
+  const found = typeof timeMs === 'number' ? timeMs : typeof timeMs
+  throw invalid(action, `${option} is ${found}, need a Date or milliseconds since 1970`)
+}
+
+/** Throws LogError INVALID. */
+export function checkTopicName(action: string, topic: unknown): void {
+  if (typeof topic !== 'string' || !TOPIC_NAME.test(topic))
+    throw invalid(action, `the name of a topic needs 1 to 249 letters, digits, '.', '_' and '-'`)
 }

@@ -1,13 +1,16 @@
 /** Implements {@link StoreView}, and runs the functions that get one. */
 import { checkOptions } from '../machine/index.ts'
 import type { OptionNames } from '../machine/index.ts'
-import type { CountOptions, ListOptions, Row, StoreView } from './contracts.ts'
+import type { ClearOptions, CountOptions, ListOptions, Row, StoreView } from './contracts.ts'
 import { invalid } from './errors.ts'
-import { MESSAGE_KEY, outboxTable, parseMessageKey } from './outbox/format.ts'
+import { parseEnvelope, valueIn } from './outbox/envelope.ts'
+import { MESSAGE_KEY, messageTables, parseMessageKey } from './outbox/format.ts'
+import { mergedMessages } from './outbox/messages.ts'
 import type { StoreState } from './state.ts'
 
 const COUNT_OPTIONS: OptionNames<CountOptions> = { prefix: true, after: true, before: true }
-const LIST_OPTIONS: OptionNames<ListOptions> = { ...COUNT_OPTIONS, reverse: true, limit: true }
+export const CLEAR_OPTIONS: OptionNames<ClearOptions> = { ...COUNT_OPTIONS, limit: true }
+const LIST_OPTIONS: OptionNames<ListOptions> = { ...CLEAR_OPTIONS, reverse: true }
 
 export type AnyTables = Record<string, unknown>
 export type Entries = Generator<readonly [key: string, text: string], undefined>
@@ -35,11 +38,7 @@ export class Rows {
   /** Calls the program's function. These rows cannot be used afterwards. */
   lendTo<Argument, Result>(work: (argument: Argument) => Result, argument: Argument): Result {
     try {
-      const result = work(argument)
-      if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return result
-      // The function will reject when it uses its argument again. The error below tells the cause.
-      if (result instanceof Promise) result.catch(() => undefined)
-      throw notSynchronous()
+      return synchronous(work(argument))
     } finally {
       this.#isOver = true
     }
@@ -53,28 +52,32 @@ export class Rows {
   }
 
   list(name: string, options: ListOptions = {}): Row<unknown>[] {
-    const table = this.#tableOrOutbox(name)
-    checkListOptions(name, options)
-    if (table !== name) checkMessageRange(name, options)
+    const isOutbox = this.#isOutbox(name)
+    checkListOptions(`list the table '${name}'`, options, LIST_OPTIONS)
+    if (isOutbox) checkMessageRange(name, options)
     const { first, end } = rangeOf(options)
     const { limit = Infinity, reverse = false } = options
     const rows: Row<unknown>[] = []
     if (limit === 0) return rows
-    for (const [key, text] of reverse
-      ? this.entriesBelow(table, end)
-      : this.entriesFrom(table, first)) {
+    const read = (table: string): Entries =>
+      reverse ? this.entriesBelow(table, end) : this.entriesFrom(table, first)
+    for (const [key, text] of isOutbox ? mergedMessages(name, read, reverse) : read(name)) {
       if (key < first || (end !== undefined && key >= end)) break
-      const row = { key, value: table === name ? this.copyOf(table, key, text) : JSON.parse(text) }
-      if (rows.push(table === name ? row : { ...row, ...parseMessageKey(key) }) === limit) break
+      const row = isOutbox
+        ? { key, value: valueIn(parseEnvelope(text)), ...parseMessageKey(key) }
+        : { key, value: this.copyOf(name, key, text) }
+      if (rows.push(row) === limit) break
     }
     return rows
   }
 
   count(name: string, options: CountOptions = {}): number {
-    const table = this.#tableOrOutbox(name)
+    const isOutbox = this.#isOutbox(name)
     checkRange(`count the table '${name}'`, options, COUNT_OPTIONS)
-    if (table !== name) checkMessageRange(name, options)
-    return this.countIn(table, rangeOf(options))
+    const range = rangeOf(options)
+    if (!isOutbox) return this.countIn(name, range)
+    checkMessageRange(name, options)
+    return messageTables(name).reduce((sum, table) => sum + this.countIn(table, range), 0)
   }
 
   protected copyOf(_table: string, _key: string, text: string): unknown {
@@ -124,12 +127,12 @@ export class Rows {
       throw invalid(`use the table '${String(table)}'`, `the key is ${typeof key}, need a string`)
   }
 
-  /** The name under which the state has its rows. */
-  #tableOrOutbox(name: string): string {
+  /** Throws unless the program declares the name. */
+  #isOutbox(name: string): boolean {
     this.checkRunning()
-    if (this.#outboxes.has(name)) return outboxTable(name)
+    if (this.#outboxes.has(name)) return true
     this.checkRow(name, '')
-    return name
+    return false
   }
 }
 
@@ -155,6 +158,14 @@ export function checkFunction(call: string, work: unknown): void {
   if (Reflect.get(work, Symbol.toStringTag) === 'AsyncFunction') throw notSynchronous()
 }
 
+/** Throws LogError INVALID if a program's function has returned a promise. */
+export function synchronous<Result>(result: Result): Result {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return result
+  // The function will reject when it uses its argument again. The error below tells the cause.
+  if (result instanceof Promise) result.catch(() => undefined)
+  throw notSynchronous()
+}
+
 function notSynchronous(): Error {
   return invalid(
     'run a function that is async or returns a promise',
@@ -177,9 +188,9 @@ export function refuseOptions(action: string, options: unknown): void {
     checkOptions(action, options, {})
 }
 
-function checkListOptions(table: string, options: ListOptions): void {
-  const action = `list the table '${table}'`
-  checkRange(action, options, LIST_OPTIONS)
+/** Throws LogError INVALID. */
+export function checkListOptions(action: string, options: ListOptions, known: object): void {
+  checkRange(action, options, known)
   const { limit = 0, reverse = false } = options
   if (!(limit >= 0 && Math.floor(limit) === limit))
     throw invalid(action, 'limit needs a whole number of at least 0')

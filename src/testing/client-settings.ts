@@ -1,5 +1,7 @@
 /** Writes how to reach a cluster in the words of each client. Pure. */
-import { TEST_CLOCK } from '../client/options/index.ts'
+import { TEST_CLOCK, TEST_CLUSTER } from '../client/options/index.ts'
+import type { WithTestCluster } from '../client/options/index.ts'
+import type { StoreSeams } from '../replicated/index.ts'
 import type { ClientSettings, SaslMechanism, SocketFactory } from './api/security.ts'
 import { queueClock } from './real-time.ts'
 
@@ -18,6 +20,8 @@ export interface Access {
   readonly socketFactory: SocketFactory | null
   /** The brokers' time. Null on an existing Kafka. */
   readonly now: (() => number) | null
+  /** For a replicated log on a cluster without ports. */
+  readonly world: WithTestCluster<StoreSeams>[typeof TEST_CLUSTER]
 }
 
 export const CLIENT_SETTINGS: {
@@ -53,7 +57,8 @@ export const CLIENT_SETTINGS: {
     ...(now !== null && { now }),
     [TEST_CLOCK]: queueClock,
   }),
-  log: ({ addresses, ca, login }) => ({
+  log: ({ addresses, ca, login, now, world }) => ({
+    ...(now !== null && { [TEST_CLUSTER]: { nowMs: now, ...world } }),
     brokers: addresses,
     ...(ca !== null && { tls: { ca } }),
     ...(login !== null && { sasl: { ...login } }),

@@ -1,5 +1,6 @@
 /** The object that a test holds. `api/cluster.ts` documents its members. */
 import { counted } from '../base/index.ts'
+import { OpenedStore } from '../store/index.ts'
 import type {
   BrokerOptions,
   CloseReport,
@@ -86,11 +87,26 @@ export class ClusterHandle implements TestCluster {
     if (login === null && user !== undefined)
       throw invalid('the user', user, "none, or a cluster with the option 'sasl' or 'acls'")
     const socketFactory = local?.transport === 'memory' ? this.socketFactory : null
-    if (socketFactory !== null && client !== 'kafkajs')
-      throw invalid('the kind of client', client, "'kafkajs', because this cluster has no ports")
+    if (socketFactory !== null && client !== 'kafkajs' && client !== 'log')
+      throw invalid(
+        'the kind of client',
+        client,
+        "'kafkajs' or 'log', because this cluster has no ports",
+      )
     const now = local && (() => local.stage.time.nowMs())
     const { addresses, ca } = this
-    return CLIENT_SETTINGS[client]({ addresses, ca, login, socketFactory, now })
+    const world =
+      local && socketFactory ? { newIo: () => local.programIo(), Store: OpenedStore } : undefined
+    // TLS ends in the gateway, which a program inside the world does not pass.
+    const isInside = world !== undefined && client === 'log'
+    return CLIENT_SETTINGS[client]({
+      addresses,
+      ca: isInside ? null : ca,
+      login,
+      socketFactory,
+      now,
+      world,
+    })
   }
 
   topic(name: string): Topic {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { openStore } from '../../src/replicated/package/index.ts'
 import { simulate } from '../../src/testing/index.ts'
 import type { Simulation } from '../../src/testing/index.ts'
 import { failureOf } from './clusters.fixture.ts'
@@ -32,3 +33,31 @@ test('a failure names the seed, and a program that hangs reaches the limit', asy
     'not ended after 5 s',
   )
 })
+
+test(
+  'a store runs from topic to topic in simulated time, and repeats from its seed',
+  { tags: 'ci' },
+  async () => {
+    const run = () =>
+      simulate({ seed: 3, topics: ['orders', 'reminders'] }, async ({ kafka, clock }) => {
+        await using _shop = await openStore('shop', {
+          ...kafka.settingsFor('log'),
+          tables: [],
+          inboxes: {
+            orders: (tx, { value }) => tx.send('later', value, { at: clock.now() + 86_400_000 }),
+          },
+          outboxes: { later: { topic: 'reminders' } },
+        })
+        await kafka.topic('orders').seed(['tea'])
+        await kafka.leaderOf('shop').kill()
+        await clock.sleep('15 seconds')
+        const early = await kafka.topic('reminders').values()
+        await kafka.time.skip('1 day')
+        await clock.sleep('15 seconds')
+        return [early, await kafka.topic('reminders').values()]
+      })
+    const first = await run()
+    expect(first.value).toEqual([[], ['tea']])
+    expect((await run()).trace).toBe(first.trace)
+  },
+)

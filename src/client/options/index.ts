@@ -1,6 +1,6 @@
 export { CONNECTION_OPTIONS, isText, ofType, integerBetween } from './rules.ts'
 export type { Rule, Rules } from './rules.ts'
 export { sharedClient } from './shared-client.ts'
-export { TEST_CLOCK } from './test-clock.ts'
-export type { WithTestClock } from './test-clock.ts'
+export { TEST_CLOCK, TEST_CLUSTER } from './test-clock.ts'
+export type { WithTestClock, WithTestCluster } from './test-clock.ts'
 export type { ConnectionOptions, SaslOptions, TlsOptions } from './types.ts'

@@ -13,6 +13,8 @@ interface ClientSettings {
   readonly io: ReturnType<typeof nodeClientIo>
   readonly clientId: string
   readonly timeoutMs: number
+  /** It lives in a simulated world, whose addresses and connections no other client can use. */
+  readonly isSimulated?: boolean
 }
 
 /**
@@ -24,11 +26,12 @@ interface ClientSettings {
 export function sharedClient(
   action: string,
   options: ConnectionOptions,
-  { io, clientId, timeoutMs }: ClientSettings,
+  { io, clientId, timeoutMs, isSimulated }: ClientSettings,
 ): ClusterClient {
   const { brokers, tls, sasl, properties } = options
   const addresses = parseBootstrap([brokers].flat().join(','))
   const security = securityOf(action, options, io)
+  if (isSimulated) return new ClusterClient(io, addresses, timeoutMs, clientId, security)
   // Build the key from the individual fields. If the objects were stringified whole, a getter or a
   // `toJSON` could give different credentials the same key.
   const pems = typeof tls === 'object' ? [tls.ca, tls.cert, tls.key] : tls

@@ -1,4 +1,4 @@
-import type { Clock } from '../../io/index.ts'
+import type { Clock, Io } from '../../io/index.ts'
 
 /**
  * Under this key `highwater/testing` puts a clock into the options of a queue or a replicated log, so that
@@ -8,4 +8,14 @@ export const TEST_CLOCK = Symbol.for('highwater.queue.clock')
 
 export interface WithTestClock {
   readonly [TEST_CLOCK]?: Clock
+}
+
+/** Under this key it gives a replicated log or a store more of its cluster. */
+export const TEST_CLUSTER = Symbol.for('highwater.test.cluster')
+
+export interface WithTestCluster<Seams> {
+  readonly [TEST_CLUSTER]?: Seams & {
+    /** If the cluster has no ports: the seams of a new process in its world. */
+    readonly newIo?: () => Io
+  }
 }

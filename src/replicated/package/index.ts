@@ -57,9 +57,14 @@ export { checkStateMachine, openLog, openStateMachine, openStore } from './open.
 export { TransactionError } from '../../store/index.ts'
 export type {
   AnyStore,
+  ClearOptions,
   CountOptions,
   EmittedEvent,
   Frozen,
+  InboxFunction,
+  InboxOptions,
+  InboxPosition,
+  InboxRecord,
   ListOptions,
   MessageOf,
   Outbox,
@@ -70,6 +75,7 @@ export type {
   Row,
   RowKey,
   RowWrite,
+  SeekOptions,
   SendOptions,
   StoredTransaction,
   StoreEraseOptions,

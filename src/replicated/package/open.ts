@@ -1,7 +1,7 @@
 /** Puts a replicated log on the real clock and network of the program that opens it. */
 import type { ClusterClient } from '../../client/index.ts'
-import { sharedClient, TEST_CLOCK } from '../../client/options/index.ts'
-import type { WithTestClock } from '../../client/options/index.ts'
+import { sharedClient, TEST_CLOCK, TEST_CLUSTER } from '../../client/options/index.ts'
+import type { WithTestClock, WithTestCluster } from '../../client/options/index.ts'
 import { inMicrotask, nodeClientIo, withProcessKeptAlive } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { emitOrWarn, instrumentCommits } from '../../machine/index.ts'
@@ -11,7 +11,7 @@ import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../
 import { checkMachine } from '../check.ts'
 import { ReplicatedLog } from '../log.ts'
 import { openReplicatedStore } from '../open-store.ts'
-import type { Store, StoreOptions } from '../open-store.ts'
+import type { Store, StoreOptions, StoreSeams } from '../open-store.ts'
 import type {
   ReadOnlyHistory,
   ReadOnlyHistoryOptions,
@@ -52,7 +52,7 @@ export async function openLog(
   const log = await withProcessKeptAlive(() =>
     ReplicatedLog.open(clientFor(options), name, options),
   )
-  void withProcessKeptAlive(() => log.closed)
+  keepAliveWhileOpen(log, options)
   return options.readOnly ? log : instrumentCommits(log, 'commitAll', name, 'client')
 }
 
@@ -123,7 +123,7 @@ export async function openStateMachine(
   checkOpenOptions(name, options, MACHINE_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
-  void withProcessKeptAlive(() => machine.log.closed)
+  keepAliveWhileOpen(machine.log, options)
   return instrumentCommits(machine, 'commit', name, 'client')
 }
 
@@ -131,7 +131,7 @@ async function openReadOnly(name: string, options: ReadOnlyOptions): Promise<Rea
   checkOpenOptions(name, options, hasRules(options) ? MACHINE_OPTIONS : HISTORY_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReadOnlyMachine.open(client, name, options))
-  void withProcessKeptAlive(() => machine.log.closed)
+  keepAliveWhileOpen(machine.log, options)
   return machine
 }
 
@@ -174,9 +174,20 @@ export async function openStore(name: string, unchecked: object): Promise<object
     (OpenLogOptions | ReadOnlyOptions)
   checkOpenOptions(name, options, STORE_OPTIONS)
   const client = clientFor(options)
-  const store = await withProcessKeptAlive(() => openReplicatedStore(client, name, options))
-  void withProcessKeptAlive(() => store.log.closed)
+  const store = await withProcessKeptAlive(() =>
+    openReplicatedStore(client, name, options, seamsOf(options)),
+  )
+  keepAliveWhileOpen(store.log, options)
   return options.readOnly ? store : instrumentCommits(store, 'transact', name, 'client')
+}
+
+function seamsOf(options: object) {
+  return (options as WithTestCluster<StoreSeams>)[TEST_CLUSTER]
+}
+
+/** A log in a simulated world stands still when that ends, and would never close. */
+function keepAliveWhileOpen(log: { readonly closed: Promise<unknown> }, options: object): void {
+  if (seamsOf(options)?.newIo === undefined) void withProcessKeptAlive(() => log.closed)
 }
 
 /** Connects to nothing yet. */
@@ -185,7 +196,14 @@ function clientFor(options: (OpenLogOptions | ReadOnlyOptions) & WithTestClock):
   const clock = options[TEST_CLOCK] ?? io.clock
   const timeoutMs = Math.min(options.timeoutMs ?? Infinity, REQUEST_TIMEOUT_MS)
   try {
-    const settings = { io: { ...io, clock }, clientId: 'highwater-log', timeoutMs }
+    const simulated = seamsOf(options)?.newIo?.()
+    const isSimulated = simulated !== undefined
+    const settings = {
+      io: { ...io, clock, ...simulated, disk: io.disk },
+      clientId: 'highwater-log',
+      timeoutMs,
+      isSimulated,
+    }
     const client = sharedClient('open a log', options, settings)
     client.onWarning = (message) =>
       inMicrotask(() =>

@@ -52,6 +52,7 @@ export const STORE_OPTIONS: Rules<StoreOptions<object>> = {
   ...SHARED_WITH_STORES,
   tables: CHECKED_LATER,
   outboxes: CHECKED_LATER,
+  inboxes: CHECKED_LATER,
   subscribers: CHECKED_LATER,
   create: CHECKED_LATER,
   keepIdsMs: CHECKED_LATER,

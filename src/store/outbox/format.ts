@@ -9,6 +9,10 @@ import { sha256 } from '../format.ts'
 export const SEQUENCES_TABLE = 'highwater:outboxes'
 /** Has a row for each outbox that an instance with a `done` has opened. Its messages all need one. */
 export const DONE_TABLE = 'highwater:done'
+/** Has the last batch of each outbox to a topic: its mark, and the key of its last message. */
+export const BATCHES_TABLE = 'highwater:batches'
+/** A record in a topic has its message's id under this name. */
+export const ID_HEADER = 'hw.id'
 export const LACKS_DONE =
   'this outbox needs a done, and this program has none. Run a program with that done, or pass done() {} to do without'
 export const MESSAGE_ID = /^[0-9a-f]{32}$/
@@ -19,17 +23,59 @@ const SEQUENCE_DIGITS = 16
 /** However wrong a clock is, it leaves half of the safe integers for later messages. */
 const CLOCK_SEQUENCE_MAX = 2 ** 52
 
-/** The table with the waiting messages of an outbox. */
+/** The table with the waiting messages of an outbox that are only a JSON value. */
 export function outboxTable(outbox: string): string {
   return TABLE_PREFIX + outbox
 }
 
-/** The outbox whose messages a table has, or null for any other table. */
+/** The table with its other messages, each in an envelope. */
+export function envelopeTable(outbox: string): string {
+  return `envelopes:${outbox}`
+}
+
+export function messageTables(outbox: string): string[] {
+  return [outboxTable(outbox), envelopeTable(outbox)]
+}
+
+/** The table with its timed messages, the earliest first. */
+export function timersTable(outbox: string): string {
+  return `timers:${outbox}`
+}
+
+/** Maps the id of each timed message to its key in {@link timersTable}. */
+export function timerIdsTable(outbox: string): string {
+  return `timer-ids:${outbox}`
+}
+
+export function timerKey(dueMs: number, sequence: number): string {
+  return [dueMs, sequence].map((it) => String(it).padStart(SEQUENCE_DIGITS, '0')).join('-')
+}
+
+export function dueMsOf(key: string): number {
+  return Number(key.slice(0, SEQUENCE_DIGITS))
+}
+
+/** An envelope with the id as its first field. */
+export function timerText(id: string, envelope: string): string {
+  return `{"id":"${id}",${envelope.slice(1)}`
+}
+
+export function splitTimer(text: string): { id: string; envelope: string } {
+  const end = text.indexOf('",')
+  return { id: text.slice('{"id":"'.length, end), envelope: `{${text.slice(end + 2)}` }
+}
+
+/** Whether each row of the table is a message that waits, for its handler or for its time. */
+export function isMessageTable(table: string): boolean {
+  return /^(outbox|envelopes|timers):/.test(table)
+}
+
+/** The outbox whose plain messages a table has, or null for any other table. */
 export function outboxOf(table: string): string | null {
   return table.startsWith(TABLE_PREFIX) ? table.slice(TABLE_PREFIX.length) : null
 }
 
-/** False for the tables in which the store keeps outboxes. */
+/** False for the tables in which the store keeps outboxes and inboxes. */
 export function isProgramTable(table: string): boolean {
   return !table.includes(':')
 }
@@ -64,7 +110,8 @@ export function nextSequence(last: number, wallMs: number): number {
  * An id that is the same each time its transaction runs, also after a restore. The value is left out: it
  * may contain the time or a new order number, and the receiver would then act twice for one request.
  *
- * @param origin the hash of the transaction's request, or the id of the message whose `done` it runs
+ * @param origin the hash of the transaction's request, the id of the message whose `done` it runs, or the
+ *   place of the record that it applies
  * @param part as the program has named it, or else how many unnamed messages came before in this outbox
  */
 export function derivedId(

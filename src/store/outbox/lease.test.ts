@@ -1,6 +1,6 @@
 /** Several instances of a replicated store share an outbox. */
-import { describe, expect, test } from 'vitest'
-import { replicated } from '../store-world.fixture.ts'
+import { describe, expect, test, vi } from 'vitest'
+import { add, replicated } from '../store-world.fixture.ts'
 import type { Place } from '../store-world.fixture.ts'
 import {
   bookedIn,
@@ -263,5 +263,25 @@ test(
     const pauses = startsMs.filter((atMs, index) => atMs - (startsMs[index - 1] ?? atMs) > 1000)
     // After 3, 6, 12, 24, 48 and 96 s. The message itself has failed 17 times or more.
     expect([pauses.length, startsMs.length > 1150]).toEqual([6, true])
+  }),
+)
+
+test(
+  'where a flush takes a second, leases take no commits from transactions, and are kept',
+  replicated(async ({ open, world, io, events }) => {
+    const box = { handle: hanging, timeoutMs: 600_000 }
+    const store = await open({ outboxes: { mails: box, letters: box } })
+    const { volume } = world.node(1).machine
+    vi.spyOn(volume, 'latencyMs').mockImplementation((it) => (it === 'sync' ? 1000 : 0.1))
+    const commitsInAMinute = async (): Promise<number> => {
+      let count = 0
+      for (const endMs = io.clock.monotonicMs() + 60_000; io.clock.monotonicMs() < endMs; count++)
+        await store.transact(add('a', 1))
+      return count
+    }
+    const alone = await commitsInAMinute()
+    await store.transact((tx) => [tx.send('mails', 'a'), tx.send('letters', 'b')])
+    expect(await commitsInAMinute()).toBeGreaterThan(0.9 * alone)
+    expect(events()).not.toContain('log.outbox.aborted')
   }),
 )

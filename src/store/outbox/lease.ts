@@ -1,5 +1,5 @@
 /**
- * Decides which instance of a replicated store hands out the messages of one outbox.
+ * Decides which instance of a replicated store hands out the messages of one outbox, or reads one inbox.
  *
  * Instances claim, renew and release the lease with records that change no state. Such a record counts
  * only if its writer had seen the last one that counted, so all instances agree on the winner of a race
@@ -8,10 +8,11 @@
  *
  * The lease only avoids repeats. That `done` runs once rests on the message's row.
  */
+import { present } from '../../base/index.ts'
 import { within } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { StoreRecord } from '../format.ts'
+import type { Claim, StoreRecord } from '../format.ts'
 import type { StoreHost, StoreMachine } from '../host.ts'
 import type { StoreState } from '../state.ts'
 import { SEQUENCES_TABLE } from './format.ts'
@@ -22,8 +23,14 @@ const LEASE_MS = { renew: 2000, hold: 6000, expire: 7000 }
 const PAUSE_MS = 1000
 /** In an outage, closing waits no longer for the release. The lease then expires. */
 const RELEASE_WAIT_MS = 2000
+/** How long a lease that lingers is kept without work, so that a steady trickle needs no new claims. */
+const LINGER_MS = 1000
+
+type StoreClaim = (claim: Claim, signal: AbortSignal) => Promise<unknown>
 
 export class Lease {
+  /** Set when the store is open. */
+  storeClaim: StoreClaim | null = null
   readonly #outbox: string
   readonly #clock: Clock
   /** Not the writer of this instance's transactions, whose records would end its turn to write. */
@@ -36,6 +43,8 @@ export class Lease {
   /** When this instance wrote the record by which it has the lease. Null if it has none. */
   #claimedMs: number | null = null
   #heldSinceMs = 0
+  #neededMs = -Infinity
+  #takenUntilMs = -Infinity
   /** This instance writes no record before this time. */
   #quietUntilMs = 0
   /** The last record that this instance has tried to write. */
@@ -53,6 +62,15 @@ export class Lease {
     return this.#clock.monotonicMs() < this.#heldUntilMs
   }
 
+  /** Whether another instance has it, as far as this one knows. */
+  get isTaken(): boolean {
+    return this.#clock.monotonicMs() < this.#takenUntilMs
+  }
+
+  get takenUntilMs(): number {
+    return this.#takenUntilMs
+  }
+
   /** Since when this instance has had the lease without a break. */
   get heldSinceMs(): number {
     return this.#heldSinceMs
@@ -63,8 +81,10 @@ export class Lease {
   }
 
   /** Call it for each record that the machine applies, also while the store opens. */
-  onApplied({ writer, lease }: StoreRecord, offset: number, state: StoreState): void {
+  onApplied(record: StoreRecord, offset: number, state: StoreState): void {
     this.noticeSnapshot(state, offset)
+    const { writer, lease } =
+      record.claims?.find((it) => it.lease.outbox === this.#outbox) ?? record
     if (lease?.outbox !== this.#outbox || lease.seenEnd <= this.#lastOffset) return
     const nowMs = this.#clock.monotonicMs()
     const isOwn = writer === this.#writer
@@ -72,6 +92,7 @@ export class Lease {
     if (!this.isHeld) this.#heldSinceMs = nowMs
     this.#lastOffset = offset
     this.#claimedMs = isLatest && lease.holds ? this.#sent.atMs : null
+    this.#takenUntilMs = !isOwn && lease.holds ? nowMs + LEASE_MS.expire : -Infinity
     if (isOwn) this.#quietUntilMs = this.#isSteppingAside ? nowMs + PAUSE_MS : 0
     else this.#quietUntilMs = lease.holds ? nowMs + LEASE_MS.expire : 0
   }
@@ -95,8 +116,10 @@ export class Lease {
    * Claims or renews the lease if that is due. If it is not needed when its renewal is due, releases it.
    * Returns the time at which to call again, unless `wake` or a new record comes first.
    */
-  maintain(machine: StoreMachine, isNeeded: boolean, wake: () => void): number {
+  maintain(machine: StoreMachine, hasWork: boolean, wake: () => void, lingers = false): number {
     const nowMs = this.#clock.monotonicMs()
+    if (hasWork) this.#neededMs = nowMs
+    const isNeeded = hasWork || (lingers && this.isHeld && nowMs < this.#neededMs + LINGER_MS)
     const renewMs = this.#claimedMs === null ? null : this.#claimedMs + LEASE_MS.renew
     const dueMs = Math.max(this.#quietUntilMs, renewMs ?? (isNeeded ? 0 : Infinity))
     if (this.#sending === null && nowMs >= dueMs) {
@@ -131,8 +154,9 @@ export class Lease {
     if (seenEnd !== this.#sent.seenEnd) this.#sent = { seenEnd, atMs: this.#clock.monotonicMs() }
     if (!holds) this.#claimedMs = null
     const record = { writer: this.#writer, lease: { outbox: this.#outbox, seenEnd, holds } }
-    return (this.#sending = machine
-      .commit(record, { signal: this.#closed.signal })
+    const storeClaim = present(this.storeClaim, 'Only an open store claims a lease')
+    return (this.#sending = storeClaim(record, this.#closed.signal)
+      .then(() => {})
       .catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
         // If this goes on, messages wait, and `overdue.ts` reports that.

@@ -497,7 +497,7 @@ test.each<[object, string]>([
   [{ outboxes: Promise.resolve({}) }, 'outboxes needs an object'],
   [{ outboxes: { mails: Promise.resolve({ handle }) } }, 'must be an object, not Promise'],
   [{ outboxes: { mails: undefined } }, 'must be an object'],
-  [{ outboxes: { mails: { done: handle } } }, 'handle is undefined'],
+  [{ outboxes: { mails: { concurrency: 2 } } }, 'handle is undefined'],
   [{ outboxes: { mails: { handle, done: async () => {} } } }, 'must be synchronous'],
   [{ outboxes: { mails: { handle, concurrency: 0 } } }, 'concurrency is 0'],
   [{ outboxes: { mails: { handle, timeoutMs: '5' } } }, 'timeoutMs is string'],
@@ -513,8 +513,18 @@ test.each<[string, (tx: Tx) => unknown, string]>([
   ['its stored table', (tx) => tx.delete('outbox:mails' as 'things', 'a'), 'the option tables has'],
   ['an id as after', (tx) => tx.list('mails', { after: tx.send('mails', 'a') }), 'not the id'],
   ['an id as prefix', (tx) => tx.count('mails', { prefix: tx.send('mails', 'a') }), 'not the id'],
-  ['a part twice', (tx) => ['a', 'b'].map((it) => tx.send('mails', it, { part: 'p' })), 'already'],
+  [
+    'a part without an id',
+    (tx) => ['a', 'b'].map((it) => tx.send('mails', it, { part: 'p' })),
+    'no id',
+  ],
   ['a missing part', (tx) => tx.send('mails', 'a', { part: undefined as never }), 'is undefined'],
+  ['a missing key', (tx) => tx.send('mails', 'a', { key: undefined as never }), 'key is undefined'],
+  ['a missing time', (tx) => tx.send('mails', 'a', { at: undefined as never }), 'at is undefined'],
+  ['an invalid date', (tx) => tx.send('mails', 'a', { at: new Date('soon') }), 'at is NaN'],
+  ['headers in a Map', (tx) => tx.send('mails', 'a', { headers: new Map() as never }), 'an object'],
+  ['the header of the id', (tx) => tx.send('mails', 'a', { headers: { 'hw.id': '' } }), 'is for'],
+  ['a clear', (tx) => tx.clear('mails' as 'things'), 'it is an outbox'],
   ['a send to a table', (tx) => tx.send('things', 'a'), 'the option outboxes has mails'],
   ['a message that is no JSON', (tx) => tx.send('mails', undefined as never), 'JSON cannot keep'],
   [
@@ -580,6 +590,8 @@ test(
       tx.send('mails', 'charge at 10:05'),
     ])
     expect([again.slice(2), new Set(again).size]).toEqual([[ada, charge], 4])
+    const twice = (tx: Tx) => ['a', 'b'].map((it) => tx.send('mails', it, { part: 'p' }))
+    await expect(store.transact(twice, { id: 'r2', request: null })).rejects.toThrow('already')
   }),
 )
 

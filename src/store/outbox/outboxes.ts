@@ -1,29 +1,41 @@
-/** The outboxes of one open store: it checks their names, starts and ends their workers, and discards. */
+/** The outboxes and inboxes of one open store: it checks their names, starts and ends what serves them, and discards. */
+import { present } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { withProcessKeptAlive } from '../../io/index.ts'
 import { notStored } from '../appender.ts'
 import { invalid, isNotWritable } from '../errors.ts'
 import type { StoreContext, StoreHost } from '../host.ts'
+import { inboxTable } from '../inbox/format.ts'
+import { Inbox } from '../inbox/inbox.ts'
+import { Problems } from '../problems.ts'
 import type { Transactor } from '../transactor.ts'
 import { checkOutbox } from '../view.ts'
-import { DONE_TABLE, MESSAGE_ID, outboxTable } from './format.ts'
+import { DONE_TABLE, messageTables, timersTable } from './format.ts'
 import { Lease } from './lease.ts'
 import { watchForOverdue } from './overdue.ts'
+import { Publisher } from './publisher.ts'
+import { checkMessageId } from './sender.ts'
+import { TimerClock, Timers } from './timers.ts'
 import { Worker } from './worker.ts'
 
 const REQUIRE_DONE_RETRY_MS = 1000
 
-/** By the names of the outboxes that this instance handles. They must see the replay of the log. */
+/**
+ * By the names of the outboxes that this instance serves, and the tables of its inboxes. They must see
+ * the replay of the log.
+ */
 export function leasesFor({ settings, io, isShared }: StoreHost): ReadonlyMap<string, Lease> {
-  const handled = isShared ? [...settings.outboxes].filter(([, handler]) => handler !== null) : []
-  return new Map(handled.map(([name]) => [name, new Lease(name, io)]))
+  const { outboxes, outboxTopics, inboxes } = settings
+  const served = [...outboxes.keys()].filter((name) => outboxes.get(name) ?? outboxTopics.has(name))
+  const names = isShared ? [...served, ...Array.from(inboxes.keys(), inboxTable)] : []
+  return new Map(names.map((name) => [name, new Lease(name, io)]))
 }
 
 export class OpenedOutboxes {
   readonly #context: StoreContext
   readonly #transactor: Transactor
   readonly #leases: ReadonlyMap<string, Lease>
-  readonly #workers: Worker[] = []
+  readonly #workers: Array<{ close(): Promise<void> }> = []
   #overdueTimer: Timer | null = null
   #retryTimer: Timer | null = null
   #isClosed = false
@@ -46,7 +58,8 @@ export class OpenedOutboxes {
       )
     }
     for (const name of settings.tables) {
-      if (tables.has(name) || !tables.has(outboxTable(name))) continue
+      const hasMessages = [...messageTables(name), timersTable(name)].some((it) => tables.has(it))
+      if (tables.has(name) || !hasMessages) continue
       throw refuse(
         `'${name}' is an outbox in which messages wait. Move it from tables to outboxes, where {} declares it without a handler`,
       )
@@ -86,11 +99,26 @@ export class OpenedOutboxes {
     const { settings } = context
     if (settings.isReadOnly) return
     this.#overdueTimer = watchForOverdue(context)
+    const transactor = this.#transactor
+    const shared = { ...context, transactor, problems: new Problems(context, transactor) }
+    const clock = new TimerClock(context)
+    const topics = () => present(context.topics, 'Only a store on a cluster has topics')()
+    const leaseOf = (name: string) => present(this.#leases.get(name), 'A shared store has leases')
+    for (const lease of this.#leases.values())
+      lease.storeClaim = (claim, signal) => transactor.storeClaim(claim, signal)
     for (const [name, handler] of settings.outboxes) {
-      if (handler === null) continue
-      const label = `the outbox '${name}' of ${settings.label}`
-      const shared = { ...context, name, label, handler, transactor: this.#transactor }
-      this.#workers.push(new Worker(shared, this.#leases.get(name) ?? null))
+      const own = { ...shared, name, label: `the outbox '${name}' of ${settings.label}` }
+      const lease = this.#leases.get(name) ?? null
+      const topic = settings.outboxTopics.get(name)
+      if (handler !== null) this.#workers.push(new Worker({ ...own, handler }, lease))
+      else if (topic !== undefined)
+        this.#workers.push(new Publisher(own, topic, topics, leaseOf(name)))
+      else continue
+      this.#workers.push(new Timers(own, clock, lease))
+    }
+    for (const [name, inbox] of settings.inboxes) {
+      const own = { ...shared, name, label: `the inbox '${name}' of ${settings.label}` }
+      this.#workers.push(new Inbox(own, inbox, topics, leaseOf(inboxTable(name))))
     }
   }
 
@@ -98,8 +126,7 @@ export class OpenedOutboxes {
   async discard(outbox: string, id: string): Promise<boolean> {
     const action = `discard a message of '${outbox}'`
     checkOutbox(action, this.#context.settings.outboxes, outbox)
-    if (typeof id !== 'string' || !MESSAGE_ID.test(id))
-      throw invalid(action, 'need its id of 32 hexadecimal digits, as send and list give it')
+    checkMessageId(action, id)
     return (await this.#transactor.removeMessage({ outbox, id }, () => {})) === 'removed'
   }
 

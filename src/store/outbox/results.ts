@@ -7,23 +7,35 @@
 import { retryDelayMs } from '../../base/index.ts'
 import { Wakeup } from '../../io/index.ts'
 import { describeThrown } from '../errors.ts'
-import type { StoreContext } from '../host.ts'
-import type { Transactor } from '../transactor.ts'
-import { parseMessageKey } from './format.ts'
+import { RETRY_MS } from '../loop.ts'
+import type { ServiceContext } from '../problems.ts'
+import { inTraceOf } from '../tracing.ts'
+import { outboxTable, parseMessageKey } from './format.ts'
+import { Messages } from './messages.ts'
 import { textOfResult } from './returned.ts'
 import type { Handler, Message } from './settings.ts'
 
-export const RETRY_MS = { first: 100, max: 30_000 }
+/** From this attempt on, the error of a message is stored too. */
+const NOTED_ATTEMPT = 4
 /** When results have failed for this long, another instance may handle their messages again. */
 const STUCK_MS = 10_000
 
 /** What the parts that handle one outbox share. */
-export interface OutboxContext extends StoreContext {
-  readonly name: string
-  /** Such as "the outbox 'payouts' of the store ./wallet". */
-  readonly label: string
+export interface OutboxContext extends ServiceContext {
   readonly handler: Handler
-  readonly transactor: Transactor
+}
+
+/** Stores the error of a message that keeps failing, for operators. */
+export function noteFailure(
+  context: OutboxContext,
+  key: string,
+  attempt: number,
+  text: string,
+): void {
+  const { machine, name, problems } = context
+  const waits = (): boolean => new Messages(machine.state, name).get(key) !== undefined
+  if (attempt >= NOTED_ATTEMPT)
+    problems.note(outboxTable(name), text, waits, parseMessageKey(key).id)
 }
 
 interface Result {
@@ -134,6 +146,7 @@ export class Results {
       result.dueMs = io.clock.monotonicMs() + delayMs
       result.mayBeStored ||= Reflect.get(Object(error) as object, 'mayBeStored') === true
       const text = describeThrown(error)
+      if (!isLastTry) noteFailure(this.#context, result.key, result.failureCount, text)
       const ids = idsByError.get(text) ?? []
       idsByError.set(text, ids)
       ids.push(parseMessageKey(result.key).id)
@@ -159,11 +172,10 @@ export class Results {
     const outcome = await transactor.removeMessage(removal, (tx) => {
       // An unusable result fails only while its row exists, so that a discard ends the retries.
       if (text instanceof Error) throw text
-      const returned = handler.done?.(
-        tx,
-        text === undefined ? text : JSON.parse(text),
-        newMessage(),
-      )
+      const message = newMessage()
+      const run = () => handler.done?.(tx, text === undefined ? text : JSON.parse(text), message)
+      const returned =
+        handler.done && message.headers ? inTraceOf(name, message.headers, run) : run()
       if (returned instanceof Error) throw returned
       return returned
     })

@@ -4,9 +4,11 @@ import { checkOptions } from '../../machine/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
 import type { OutboxMessage, OutboxOptions, Transaction } from '../contracts.ts'
 import { invalid } from '../errors.ts'
+import { checkTopicName } from '../values.ts'
 import type { AnyTables } from '../view.ts'
 
 const OUTBOX_OPTIONS: OptionNames<OutboxOptions<AnyTables, unknown>> = {
+  topic: true,
   handle: true,
   done: true,
   concurrency: true,
@@ -26,16 +28,26 @@ export interface Handler {
   readonly timeoutMs: number
 }
 
-/** Null for an outbox to which this instance only sends. Throws LogError INVALID. */
-export function handlerOf(name: string, unchecked: unknown): Handler | null {
+/** Null for an outbox to which this instance only sends, and a string for its topic. Throws LogError INVALID. */
+export function receiverOf(name: string, unchecked: unknown): Handler | string | null {
   const action = `open the outbox '${name}'`
   checkOptions(action, unchecked ?? null, OUTBOX_OPTIONS)
   const options = unchecked as Readonly<Record<string, unknown>>
-  const { handle, done } = options
+  const { topic, done } = options
   // An instance of a class that misspells `handle` has no own keys either.
   const prototype = Reflect.getPrototypeOf(options)
   const isPlain = prototype === null || isRootPrototype(prototype)
   if (isPlain && Object.keys(options).length === 0) return null
+  if ('topic' in options) {
+    checkTopicName(action, topic)
+    const other = Object.keys(OUTBOX_OPTIONS).find(
+      (it) => it !== 'topic' && options[it] !== undefined,
+    )
+    if (other === undefined) return topic as string
+    throw invalid(action, `an outbox to a topic has no ${other}. Send to a second outbox for that`)
+  }
+  const isTimer = isPlain && !('handle' in options) && done !== undefined
+  const handle = isTimer ? () => {} : options['handle']
   if (typeof handle !== 'function')
     throw invalid(action, `handle is ${typeof handle}, need a function. Pass {} to only send`)
   // Its call would return before any of its code has run, and the message would be deleted.

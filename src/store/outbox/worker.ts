@@ -2,17 +2,21 @@
  * Hands the messages of one outbox to its handler, in one instance, and retries those that fail.
  *
  * It takes the rows in the order of their keys. Each row that it has taken, and that still exists, is in
- * exactly one place: with a running handler, among the retries, or among the results. So none is skipped.
+ * exactly one place: behind another of its key, with a running handler, among the retries, or among the
+ * results. So none is skipped.
  */
 import { assert, retryDelayMs } from '../../base/index.ts'
-import { nextTurn, Wakeup, within } from '../../io/index.ts'
+import { within } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
-import { LogError } from '../../log/index.ts'
 import { describeThrown } from '../errors.ts'
-import type { Table } from '../pages/table.ts'
-import { DONE_TABLE, LACKS_DONE, needsDone, outboxTable, parseMessageKey } from './format.ts'
+import { Loop, RETRY_MS } from '../loop.ts'
+import { inTraceOf } from '../tracing.ts'
+import { bytesOf, headersIn, keyTextIn, parseEnvelope, valueIn } from './envelope.ts'
+import { DONE_TABLE, LACKS_DONE, needsDone, parseMessageKey } from './format.ts'
+import { Lanes } from './lanes.ts'
 import type { Lease } from './lease.ts'
-import { Results, RETRY_MS } from './results.ts'
+import { Messages } from './messages.ts'
+import { noteFailure, Results } from './results.ts'
 import type { OutboxContext } from './results.ts'
 import { failureIn } from './returned.ts'
 import type { Message } from './settings.ts'
@@ -20,9 +24,9 @@ import type { Message } from './settings.ts'
 /** No new message starts while so many wait for their deletion, or for a retry. */
 const RESULTS_MAX = 1000
 const RETRIES_MAX = 1000
+/** Nor while so many wait behind an earlier one of their key. */
+const HELD_MAX = 100_000
 const CLOSE_WAIT_MS = 5000
-/** Handlers that return at once follow each other without a turn of the event loop for this long. */
-const SLICE_MS = 10
 /**
  * How long a message may fail in a busy instance until that steps aside. Stepping aside holds up the
  * other messages, so this doubles each time, until it has helped.
@@ -42,13 +46,14 @@ export class Worker {
   readonly #context: OutboxContext
   /** Null in an embedded store, whose only writer has the directory's lock. */
   readonly #lease: Lease | null
-  readonly #wakeup: Wakeup
+  readonly #loop: Loop
+  readonly #lanes = new Lanes()
   readonly #results: Results
   readonly #running = new Map<Task, { readonly stop: AbortController; readonly timer: Timer }>()
   readonly #retries = new Set<Task>()
   #runningRetryCount = 0
-  /** The waiting messages, as of the last step. Undefined if there are none. */
-  #rows: Table | undefined
+  /** The waiting messages, as of the last step. */
+  #rows: Messages | undefined
   #lastTakenKey = ''
   /** The state's revision when the retries were last compared with its rows. */
   #prunedRevision = -1
@@ -57,14 +62,13 @@ export class Worker {
   #isSteppingAside = false
   /** Set by `close`. It is resolved when no handler runs. */
   #closing: PromiseWithResolvers<void> | null = null
-  #isStopped = false
 
   constructor(context: OutboxContext, lease: Lease | null) {
     this.#context = context
     this.#lease = lease
-    this.#wakeup = new Wakeup(context.io.clock)
-    this.#results = new Results(context, this.#wakeup.wake)
-    void this.#run()
+    const onStop = (): void => this.#abortAll('the store has stopped')
+    this.#loop = new Loop(context, () => this.#step(), onStop)
+    this.#results = new Results(context, this.#loop.wake)
   }
 
   /** It never rejects. A handler that hangs, or that closes the store itself, only delays it. */
@@ -74,48 +78,17 @@ export class Worker {
     if (this.#running.size > 0) await within(io.clock, CLOSE_WAIT_MS, this.#closing.promise)
     this.#abortAll(`the store closes, and has waited ${CLOSE_WAIT_MS} ms`)
     await this.#results.close()
-    this.#stop()
+    this.#loop.stop()
     await this.#lease?.close(machine)
-  }
-
-  async #run(): Promise<void> {
-    const { io, machine } = this.#context
-    const { clock } = io
-    // A handler may use the variable that gets the store.
-    await nextTurn(clock)
-    const onChange = (): boolean => {
-      this.#wakeup.wake()
-      return this.#isStopped
-    }
-    // It rejects when the machine has failed or is closed.
-    machine.waitFor(onChange).catch(() => this.#stop())
-    for (let sliceEndMs = 0; !this.#isStopped;) {
-      try {
-        await this.#wakeup.sleep(Math.max(0, Math.ceil(this.#step() - clock.monotonicMs())))
-      } catch (error) {
-        // A machine that has failed throws at each use of its state, and has reported why.
-        if (!(error instanceof LogError)) throw error
-        return this.#stop()
-      }
-      if (clock.monotonicMs() < sliceEndMs) continue
-      await nextTurn(clock)
-      sliceEndMs = clock.monotonicMs() + SLICE_MS
-    }
-  }
-
-  #stop(): void {
-    this.#isStopped = true
-    this.#abortAll('the store has stopped')
-    this.#wakeup.wake()
   }
 
   /** Does all that is due. Returns the time of the next step, if nothing wakes the loop before. */
   #step(): number {
     const { machine, io, name } = this.#context
     const lease = this.#lease
-    const { wake } = this.#wakeup
+    const { wake } = this.#loop
     const { state } = machine
-    const rows = (this.#rows = state.tables.get(outboxTable(name)))
+    const rows = (this.#rows = new Messages(state, name))
     const nowMs = io.clock.monotonicMs()
     lease?.noticeSnapshot(state, machine.appliedEnd)
     if (lease?.isHeld === false) {
@@ -129,7 +102,7 @@ export class Worker {
     let task = this.#nextTask(nowMs)
     // A handler may block until the lease has ended.
     for (; task !== undefined && this.#lease?.isHeld !== false; task = this.#nextTask(nowMs))
-      this.#start(task, rows?.get(task.key))
+      this.#start(task, rows.get(task.key))
     const isBusy = lease?.isHeld === true && (this.#running.size > 0 || this.#results.needsLease)
     let nextMs = lease?.maintain(machine, isBusy || task !== undefined, wake) ?? Infinity
     for (const { dueMs } of this.#retries) if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs)
@@ -138,7 +111,15 @@ export class Worker {
 
   /** Forgets the failed messages that another instance has handled, or that were discarded. */
   #pruneRetries(): void {
-    this.#results.retryIfGone((key) => this.#rows?.get(key) === undefined)
+    const isGone = (key: string): boolean => this.#rows?.get(key) === undefined
+    this.#results.retryIfGone(isGone)
+    // The handler of a discarded message may still run.
+    let running: Set<string> | undefined
+    this.#lanes.advance(
+      (key) =>
+        isGone(key) &&
+        !(running ??= new Set(Array.from(this.#running.keys(), (it) => it.key))).has(key),
+    )
     for (const task of this.#retries) {
       if (this.#rows?.get(task.key) !== undefined) continue
       this.#retries.delete(task)
@@ -146,7 +127,7 @@ export class Worker {
     }
   }
 
-  /** The message that should start now, if there is one. It changes nothing. */
+  /** The message that should start now, if there is one. Until it is started, that stays the same. */
   #nextTask(nowMs: number): Task | undefined {
     const { concurrency } = this.#context.handler
     const results = this.#results
@@ -158,24 +139,50 @@ export class Worker {
     // Retries that hang must leave places for new messages.
     if (retry !== undefined && this.#runningRetryCount < concurrency / 2) return retry
     if (this.#retries.size >= (concurrency === 1 ? 1 : RETRIES_MAX)) return retry
-    const key = this.#rows?.from(`${this.#lastTakenKey}\0`).next().value?.[0]
+    const key = this.#nextNewKey()
     return key === undefined ? retry : { key, attemptCount: 0, takenMs: nowMs, dueMs: nowMs }
+  }
+
+  /** The first row that has not been started, and waits behind none of its key. */
+  #nextNewKey(): string | undefined {
+    const lanes = this.#lanes
+    const hasLanes = this.#context.handler.concurrency > 1
+    for (const [rowKey, text] of lanes.released.size > 0
+      ? []
+      : (this.#rows?.after(this.#lastTakenKey) ?? [])) {
+      const key = hasLanes ? keyTextIn(text) : undefined
+      if (key === undefined) return rowKey
+      if (lanes.heldCount >= HELD_MAX) break
+      lanes.add(key, rowKey)
+      this.#lastTakenKey = rowKey
+      if (lanes.released.size > 0) break
+    }
+    return lanes.released.values().next().value
   }
 
   #start(task: Task, text: string | undefined): void {
     assert(text !== undefined, 'A handler gets only a message that is durable and still waits')
     const { io, handler, machine, name } = this.#context
     if (this.#retries.delete(task)) this.#runningRetryCount += 1
-    else this.#lastTakenKey = task.key
+    else if (!this.#lanes.released.delete(task.key)) this.#lastTakenKey = task.key
     const stop = new AbortController()
     const { signal } = stop
     const attempt = ++task.attemptCount
-    const newMessage = (): Message => ({
-      ...parseMessageKey(task.key),
-      value: JSON.parse(text),
-      attempt,
-      signal,
-    })
+    const newMessage = (): Message => {
+      const envelope = parseEnvelope(text)
+      return {
+        ...parseMessageKey(task.key),
+        value: valueIn(envelope),
+        ...(envelope.key !== undefined && { key: bytesOf(envelope.key) }),
+        ...(envelope.headers && { headers: headersIn(envelope) }),
+        attempt,
+        signal,
+      }
+    }
+    const handle = (message: Message): unknown =>
+      message.headers
+        ? inTraceOf(name, message.headers, () => handler.handle(message))
+        : handler.handle(message)
     const timer = io.clock.after(handler.timeoutMs, () => {
       const problem = `It has run longer than its timeoutMs of ${handler.timeoutMs}`
       this.#onFailure(task, problem)
@@ -186,7 +193,7 @@ export class Worker {
       needsDone(task.key) || machine.state.tables.get(DONE_TABLE)?.get(name) !== undefined
     if (handler.done === undefined && isDoneNeeded()) return this.#onFailure(task, LACKS_DONE)
     // A handler may return because its signal has fired, so nothing counts after that.
-    new Promise((resolve) => resolve(handler.handle(newMessage()))).then(
+    new Promise((resolve) => resolve(handle(newMessage()))).then(
       (result) => {
         if (signal.aborted) return
         const problem = failureIn(result)
@@ -206,7 +213,8 @@ export class Worker {
     this.#running.delete(task)
     if (task.attemptCount > 1) this.#runningRetryCount -= 1
     if (this.#running.size === 0) this.#closing?.resolve()
-    this.#wakeup.wake()
+    if (this.#rows?.get(task.key) === undefined) this.#prunedRevision = -1
+    this.#loop.wake()
   }
 
   #retryAt(task: Task, dueMs: number): void {
@@ -224,6 +232,7 @@ export class Worker {
     this.#retryAt(task, nowMs + delayMs)
     const message = `Attempt ${task.attemptCount} to handle the message ${parseMessageKey(task.key).id} in ${label} has failed. It is tried again in ${delayMs} ms, unless it is discarded: ${problem}`
     report({ level: 'error', event: 'log.outbox.failed', message })
+    noteFailure(this.#context, task.key, task.attemptCount, problem)
     if (this.#lease === null || this.#isSteppingAside) return
     if (nowMs - Math.max(task.takenMs, this.#lease.heldSinceMs) < this.#patienceMs) return
     this.#isSteppingAside = true

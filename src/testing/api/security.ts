@@ -78,7 +78,8 @@ export interface ClientSettings {
     /** The brokers' time, so that `time.skip` moves delays and pauses. Not on an existing Kafka. */
     now?: () => number
   }
-  /** `openLog` and `openStateMachine` of `highwater/log/replicated`. Fake timers do not stop these either. */
+  /** `openLog`, `openStateMachine` and `openStore` of `highwater/log/replicated`, also in `simulate`. Fake
+   * timers do not stop these either, and `time.skip` moves a store's timers. */
   log: {
     brokers: string[]
     tls?: { ca: string }

@@ -7,7 +7,7 @@ import { alterConfigs, committedOffsets, unregisterBroker } from '../../client/a
 import type { ClusterClient } from '../../client/index.ts'
 import { renewSession } from '../../coordinators/groups/index.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/index.ts'
-import type { Clock } from '../../io/index.ts'
+import type { Clock, Io } from '../../io/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
 import type { GroupSettings } from '../../metadata/index.ts'
 import type { ClientSecurity } from '../../rpc/index.ts'
@@ -193,6 +193,11 @@ export class LocalCluster implements Backend {
     // Sorted again at each use, because a broker that is cut off keeps naming the old leaders.
     const bootstrap = { [Symbol.iterator]: () => this.nodes.brokersByFreshness.values() }
     return new SingleUseClient(this.stage.io, bootstrap, timeoutMs, this.#security)
+  }
+
+  /** For a replicated log or a store inside the world. The faults between clients and brokers reach it. */
+  programIo(): Io {
+    return this.stage.ioOf(this.gateway.machine.process('program'))
   }
 
   story(subject: Subject | null): string[] {

@@ -1,0 +1,1 @@
+export { TransactionalProducer } from './producer.ts'

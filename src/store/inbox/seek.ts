@@ -1,0 +1,88 @@
+/** Sets the positions of an inbox: the first ones, and those that `seek` asks for. */
+import { LogError } from '../../log/index.ts'
+import { checkOptions } from '../../machine/index.ts'
+import type { InboxPosition, SeekOptions } from '../contracts.ts'
+import { invalid, messageOfThrown } from '../errors.ts'
+import { ERRORS_TABLE } from '../format.ts'
+import type { StoreContext } from '../host.ts'
+import type { ServiceContext } from '../problems.ts'
+import type { TopicLayout, Topics } from '../topics.ts'
+import type { Transactor } from '../transactor.ts'
+import { timeOf } from '../values.ts'
+import { inboxTable, partitionSubject, positionText } from './format.ts'
+
+/** Gives each partition a position that has none. One that was added later begins at its first offset. */
+export async function addPositions(
+  { name, machine, transactor }: ServiceContext,
+  topics: Topics,
+  { id, partitions }: TopicLayout,
+  from: 'start' | number,
+): Promise<void> {
+  const table = inboxTable(name)
+  const all = [...partitions.keys()]
+  const firsts = machine.state.tables.has(table) ? [] : await topics.offsets(name, all, from)
+  await transactor.transactOwn((own) => {
+    const isNew = own.count(table) === 0
+    for (const partition of all) {
+      if (own.get(table, String(partition)) !== undefined) continue
+      const offset = isNew ? (firsts[partition] ?? 0) : 0
+      own.put(table, String(partition), positionText(id, { offset, epoch: -1 }))
+    }
+  })
+}
+
+/** Rejects with LogError. */
+export async function seek(
+  { machine, settings, topics }: StoreContext,
+  transactor: Transactor,
+  topic: string,
+  options: SeekOptions,
+): Promise<InboxPosition[]> {
+  const action = `seek in the inbox '${topic}'`
+  const table = inboxTable(topic)
+  checkOptions(action, options ?? null, { to: true, partition: true })
+  const { to, partition } = options
+  const isOffset = typeof to === 'number'
+  if (isOffset && partition === undefined)
+    throw invalid(action, 'an offset needs a partition. For a time, pass a Date')
+  const at =
+    to === 'start' || to === 'end' ? to : timeOf(to, action, "to, unless 'start' or 'end',")
+  await machine.sync()
+  if (topics === undefined || !(settings.inboxes.has(topic) || machine.state.tables.has(table)))
+    throw invalid(action, `${settings.label} has never read that topic`)
+  const find = async (cluster: Topics) => {
+    const { id, partitions } = await cluster.describe(topic)
+    const all = [...partitions.keys()]
+    if (partition !== undefined && !all.includes(partition))
+      throw invalid(action, `its partitions are 0 to ${all.length - 1}`)
+    if (partition !== undefined && !machine.state.tables.has(table))
+      throw invalid(action, 'it has no positions yet. Seek in all partitions first')
+    const chosen = partition === undefined ? all : [partition]
+    const offsets = await cluster.offsets(topic, chosen, isOffset ? 'start' : at)
+    if (isOffset) {
+      const [[start = 0], [end = 0]] = [offsets, await cluster.offsets(topic, chosen, 'end')]
+      if (!Number.isInteger(to) || to < start || to > end)
+        throw invalid(action, `partition ${partition} has the offsets ${start} to ${end}`)
+      offsets[0] = to
+    }
+    return { id, found: chosen.map((it, i) => ({ partition: it, offset: offsets[i] as number })) }
+  }
+  const { id, found } = await find(await topics()).catch((error: unknown) => {
+    if (error instanceof LogError) throw error
+    const cause = messageOfThrown(error)
+    const code = cause.includes('AUTHORIZATION_FAILED') ? 'NOT_ALLOWED' : 'UNAVAILABLE'
+    throw new LogError(code, `Cannot ${action}: ${cause}`, error, false)
+  })
+  await transactor.transactOwn((own) => {
+    // An earlier topic of this name may have had more partitions.
+    const stale =
+      partition === undefined ? Array.from(own.from(table), ([key]) => key) : [partition]
+    for (const key of stale) {
+      own.remove(table, String(key))
+      own.remove(ERRORS_TABLE, partitionSubject(topic, key))
+    }
+    for (const it of found)
+      own.put(table, String(it.partition), positionText(id, { offset: it.offset, epoch: -1 }))
+  })
+  return found
+}

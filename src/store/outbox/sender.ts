@@ -1,0 +1,200 @@
+/** Writes the messages and timers of one run of a transaction. */
+import { isRootPrototype } from '../../base/index.ts'
+import { checkOptions } from '../../machine/index.ts'
+import type { OptionNames } from '../../machine/index.ts'
+import type { InboxRecord, SendOptions } from '../contracts.ts'
+import { invalid } from '../errors.ts'
+import type { StoreHost } from '../host.ts'
+import { withTrace } from '../tracing.ts'
+import { isBytes, textOf, timeOf } from '../values.ts'
+import { checkOutbox } from '../view.ts'
+import { bufferOf, envelopeText } from './envelope.ts'
+import {
+  derivedId,
+  DONE_TABLE,
+  envelopeTable,
+  ID_HEADER,
+  MESSAGE_ID,
+  messageKey,
+  nextSequence,
+  outboxTable,
+  SEQUENCES_TABLE,
+  splitTimer,
+  timerIdsTable,
+  timerKey,
+  timersTable,
+  timerText,
+} from './format.ts'
+
+const SEND_OPTIONS: OptionNames<SendOptions> = { part: true, key: true, at: true, headers: true }
+
+/** The rows as the run sees them, in any table. */
+export interface RawRows {
+  get(table: string, key: string): string | undefined
+  /** Undefined deletes the row. */
+  put(table: string, key: string, text: string | undefined): void
+  count(table: string): number
+}
+
+/** What the run knows of an outbox that it has sent to. */
+interface Box {
+  sequence: number
+  readonly hasDone: boolean
+  /** The program publishes it to a topic. */
+  readonly hasTopic: boolean
+  readonly envelopes: string
+  /** Since the last {@link Sender.begin}: how many messages had no part, and the parts of the others. */
+  count: number
+  parts: Set<string> | null
+}
+
+export class Sender {
+  readonly #rows: RawRows
+  readonly #host: Pick<StoreHost, 'settings' | 'io'>
+  readonly #storeId: string
+  readonly #boxes = new Map<string, Box>()
+  #origin: string | undefined
+  #isInTrace = false
+
+  constructor(rows: RawRows, host: Pick<StoreHost, 'settings' | 'io'>, storeId: string) {
+    this.#rows = rows
+    this.#host = host
+    this.#storeId = storeId
+  }
+
+  /**
+   * @param origin what the ids of the next messages derive from. Without it they are random
+   * @param isInTrace they carry the trace on even if they would otherwise need no envelope
+   */
+  begin(origin: string | undefined, isInTrace = false): void {
+    this.#origin = origin
+    this.#isInTrace = isInTrace
+    for (const box of this.#boxes.values()) {
+      box.count = 0
+      box.parts = null
+    }
+  }
+
+  /** Returns the message's id. Throws LogError. */
+  send(outbox: string, value: unknown, options: SendOptions = {}): string {
+    const rows = this.#rows
+    const action = `send to '${outbox}'`
+    const box = this.#boxes.get(outbox) ?? this.#open(action, outbox)
+    const content = isBytes(value) ? value : textOf(value, action)
+    checkOptions(action, options, SEND_OPTIONS)
+    const { key } = options
+    if ('key' in options && typeof key !== 'string' && !isBytes(key))
+      throw invalid(action, `key is ${key === null ? key : typeof key}, need a string or bytes`)
+    const atMs = 'at' in options ? timeOf(options.at, action, 'at') : null
+    const headers = checkedHeaders(action, options.headers)
+    const id = this.#idOf(action, outbox, box, options)
+    const sequence = this.#nextSequence(outbox, box)
+    const hasOptions = key !== undefined || atMs !== null || headers.length > 0
+    const isPlain = !hasOptions && !box.hasTopic && !this.#isInTrace
+    // Whoever reads only the table of plain messages must find none that would overtake an envelope.
+    if (isPlain && typeof content === 'string' && rows.count(box.envelopes) === 0) {
+      rows.put(outboxTable(outbox), messageKey(sequence, id, box.hasDone), content)
+      return id
+    }
+    const text = envelopeText(content, key, withTrace(outbox, id, headers))
+    if (atMs === null) rows.put(box.envelopes, messageKey(sequence, id, box.hasDone), text)
+    else {
+      // A request that is applied again replaces its timer.
+      this.cancel(outbox, id)
+      rows.put(timersTable(outbox), timerKey(atMs, sequence), timerText(id, text))
+      rows.put(timerIdsTable(outbox), id, `"${timerKey(atMs, sequence)}"`)
+    }
+    return id
+  }
+
+  /** False if no such timer waits. Throws LogError INVALID. */
+  cancel(outbox: string, id: string): boolean {
+    const action = `cancel a message of '${outbox}'`
+    checkOutbox(action, this.#host.settings.outboxes, outbox)
+    checkMessageId(action, id)
+    const key = this.#rows.get(timerIdsTable(outbox), id)
+    if (key === undefined) return false
+    this.#rows.put(timersTable(outbox), JSON.parse(key) as string, undefined)
+    this.#rows.put(timerIdsTable(outbox), id, undefined)
+    return true
+  }
+
+  /** Moves a timer, whose row has this text, to the end of its outbox. */
+  fire(outbox: string, text: string): void {
+    const box = this.#boxes.get(outbox) ?? this.#open(`send to '${outbox}'`, outbox)
+    const { id, envelope } = splitTimer(text)
+    this.cancel(outbox, id)
+    const key = messageKey(this.#nextSequence(outbox, box), id, box.hasDone)
+    this.#rows.put(box.envelopes, key, envelope)
+  }
+
+  #open(action: string, outbox: string): Box {
+    const rows = this.#rows
+    const { outboxes, outboxTopics } = this.#host.settings
+    checkOutbox(action, outboxes, outbox)
+    // The opening has checked this, but another instance may use the name for a table since.
+    if (rows.count(outbox) > 0)
+      throw invalid(
+        action,
+        'another program has given a table of that name rows. Rename one of the two',
+      )
+    const box = {
+      sequence: Number(rows.get(SEQUENCES_TABLE, outbox) ?? 0),
+      hasDone: (outboxes.get(outbox)?.done ?? rows.get(DONE_TABLE, outbox)) !== undefined,
+      hasTopic: outboxTopics.has(outbox),
+      envelopes: envelopeTable(outbox),
+      count: 0,
+      parts: null,
+    }
+    this.#boxes.set(outbox, box)
+    return box
+  }
+
+  #nextSequence(outbox: string, box: Box): number {
+    box.sequence = nextSequence(box.sequence, this.#host.io.clock.wallMs())
+    this.#rows.put(SEQUENCES_TABLE, outbox, String(box.sequence))
+    return box.sequence
+  }
+
+  #idOf(action: string, outbox: string, box: Box, options: SendOptions): string {
+    const origin = this.#origin
+    if (!('part' in options)) {
+      if (origin !== undefined) return derivedId(this.#storeId, origin, outbox, box.count++)
+      return Buffer.from(this.#host.io.entropy.randomBytes(16)).toString('hex')
+    }
+    const { part } = options
+    if (typeof part !== 'string') throw invalid(action, `part is ${typeof part}, need a string`)
+    if (origin === undefined)
+      throw invalid(
+        action,
+        'part cannot give it the same id again, because its transaction has no id. Pass id and request to transact, or leave part out',
+      )
+    if (box.parts?.has(part))
+      throw invalid(
+        action,
+        'this transaction has sent that part already. Give each message its own',
+      )
+    ;(box.parts ??= new Set()).add(part)
+    return derivedId(this.#storeId, origin, outbox, part)
+  }
+}
+
+/** Throws LogError INVALID. */
+export function checkMessageId(action: string, id: unknown): void {
+  if (typeof id !== 'string' || !MESSAGE_ID.test(id))
+    throw invalid(action, 'need its id of 32 hexadecimal digits, as send and list give it')
+}
+
+function checkedHeaders(action: string, headers: unknown): InboxRecord['headers'] {
+  if (headers === undefined) return []
+  const prototype: unknown =
+    typeof headers === 'object' && headers && Object.getPrototypeOf(headers)
+  if (!headers || (prototype !== null && !(prototype && isRootPrototype(prototype))))
+    throw invalid(action, "headers needs an object such as { type: 'invoice' }")
+  return Object.entries(headers).map(([key, value]: [string, unknown]) => {
+    if (key === ID_HEADER) throw invalid(action, `the header ${ID_HEADER} is for the message's id`)
+    if (typeof value === 'string') return { key, value: Buffer.from(value) }
+    if (value === null || isBytes(value)) return { key, value: value && bufferOf(value) }
+    throw invalid(action, `the header '${key}' is ${typeof value}, need a string, bytes or null`)
+  })
+}
