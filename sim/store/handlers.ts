@@ -106,6 +106,7 @@ export class Handlers implements Holder {
     if (!event.startsWith('log.outbox.')) return
     const { host, model, world } = this.#scene
     host.count(`${event} events`)
+    if (/^(Attempt (?![123] )|Cannot run done)/.test(text)) model.storedErrorsMax += 1
     if (text.includes('this outbox needs a done'))
       host.count('messages left to an instance with done')
     else if (event === 'log.outbox.failed') this.#unreportedCount -= 1

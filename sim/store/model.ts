@@ -99,7 +99,9 @@ export class Model {
   /** By depth. */
   readonly #durable: State[] = [EMPTY]
   readonly #depthsByPosition = new Map<string, number>()
-  #donePositionCount = 0
+  #otherPositionCount = 0
+  /** The reported failures after which a store may have written its last error. */
+  storedErrorsMax = 0
   /** The runs that are known to have decided their calls. */
   readonly #decisions = new Set<Run>()
 
@@ -183,7 +185,7 @@ export class Model {
     check(isPossible, 'size', `${answerBytes(found)} bytes are left for ${idCount} answers`)
   }
 
-  /** A durable state has one position, and one more for each message that vanishes from it. Each outbox adds one, once, when it gets a `done`. */
+  /** A durable state has one position, and one more for each message that vanishes from it. Each outbox adds one, once, when it gets a `done`, and so does each stored error. */
   positioned(depth: number, position: string): void {
     const depths = this.#depthsByPosition
     const known = depths.get(position)
@@ -193,7 +195,7 @@ export class Model {
     const otherCount = [...depths.values()].filter((it) => it === depth).length
     const isPossible =
       otherCount <= waiting.length - this.#lasting(waiting).length ||
-      ++this.#donePositionCount <= this.messages.mayNeedDone.size
+      ++this.#otherPositionCount <= this.messages.mayNeedDone.size + this.storedErrorsMax
     check(isPossible, 'position', `transaction ${depth} has ${position}, and another one`)
     depths.set(position, depth)
   }

@@ -91,7 +91,8 @@ export class SortedMap<Value> {
 
 /** Undefined stands for a key above all others. */
 function countBelow(keys: readonly string[], key: string | undefined): number {
-  if (key === undefined) return keys.length
+  // Messages and many rows come in ascending order.
+  if (key === undefined || (keys.at(-1) ?? key) < key) return keys.length
   let low = 0
   for (let high = keys.length; low < high;) {
     const middle = (low + high) >>> 1

@@ -144,6 +144,7 @@ export class Run extends Rows {
     try {
       const result = this.lendTo(work, (own ? this.#ownFacade() : this.#facade()) as never)
       this.#checkFinished()
+      this.#sender?.finish()
       if (result !== undefined && removal === null)
         this.answerText = textOf(result, 'return the result')
       this.#succeeded = request
@@ -355,18 +356,19 @@ export class Run extends Rows {
 
   /** The record has an ordinary deletion for each row, so subscribers hear of each. */
   #clear(table: string, { first, end }: KeyRange, limit: number): number {
-    const keys: string[] = []
-    for (const [key] of this.entriesFrom(table, first)) {
-      if (keys.length === limit || (end !== undefined && key >= end)) break
+    const rows: Array<readonly [string, string]> = []
+    for (const row of this.entriesFrom(table, first)) {
+      const [key] = row
+      if (rows.length === limit || (end !== undefined && key >= end)) break
       this.#clearedBytes += WRITE_BYTES + table.length + Buffer.byteLength(key)
       if (this.#clearedBytes > CLEARED_BYTES_MAX) {
-        const message = `Cannot clear the table '${table}': the keys have more than ${CLEARED_BYTES_MAX} bytes. Pass a limit of at most ${keys.length}, and repeat the transaction until clear gives 0`
+        const message = `Cannot clear the table '${table}': the keys have more than ${CLEARED_BYTES_MAX} bytes. Pass a limit of at most ${rows.length}, and repeat the transaction until clear gives 0`
         throw new LogError('TOO_LARGE', message)
       }
-      keys.push(key)
+      rows.push(row)
     }
-    for (const key of keys) this.#write(table, key, undefined)
-    return keys.length
+    for (const [key, text] of rows) this.#write(table, key, undefined, text)
+    return rows.length
   }
 
   #remove(removal: Removal): RemovalOutcome {
@@ -405,7 +407,8 @@ export class Run extends Rows {
     return super.countIn(table, { first: '', end: key }) === deletedCount
   }
 
-  #write(table: string, key: string, text: string | undefined): void {
+  /** @param textNow the row's value, if the caller has just read it */
+  #write(table: string, key: string, text: string | undefined, textNow?: string): void {
     const pending = pendingOf(this.#context, table)
     const replaced = pending.get(key)
     const textBytes = Buffer.byteLength(text ?? '')
@@ -416,7 +419,7 @@ export class Run extends Rows {
       return
     }
     this.#countBytes(WRITE_BYTES + table.length + Buffer.byteLength(key) + textBytes)
-    const storedText = replaced ? replaced.storedText : super.textAt(table, key)
+    const storedText = replaced ? replaced.storedText : (textNow ?? super.textAt(table, key))
     const write = { table, key, text, storedText, owner: this, replaced }
     this.#countRows(table, textBefore(write), text)
     pending.put(key, write)

@@ -23,6 +23,12 @@ const SEQUENCE_DIGITS = 16
 /** However wrong a clock is, it leaves half of the safe integers for later messages. */
 const CLOCK_SEQUENCE_MAX = 2 ** 52
 
+/** In two halves, because small integers become text several times faster. */
+function digitsOf(value: number): string {
+  const low = value % 1e8
+  return String((value - low) / 1e8).padStart(8, '0') + String(low).padStart(8, '0')
+}
+
 /** The table with the waiting messages of an outbox that are only a JSON value. */
 export function outboxTable(outbox: string): string {
   return TABLE_PREFIX + outbox
@@ -48,7 +54,7 @@ export function timerIdsTable(outbox: string): string {
 }
 
 export function timerKey(dueMs: number, sequence: number): string {
-  return [dueMs, sequence].map((it) => String(it).padStart(SEQUENCE_DIGITS, '0')).join('-')
+  return `${digitsOf(dueMs)}-${digitsOf(sequence)}`
 }
 
 export function dueMsOf(key: string): number {
@@ -86,7 +92,7 @@ export function isProgramTable(table: string): boolean {
  * @param hasDone the sender has a `done` for this outbox, or knows that the outbox needs one
  */
 export function messageKey(sequence: number, id: string, hasDone: boolean): string {
-  return `${String(sequence).padStart(SEQUENCE_DIGITS, '0')}${hasDone ? '_' : '-'}${id}`
+  return `${digitsOf(sequence)}${hasDone ? '_' : '-'}${id}`
 }
 
 /** Whether an instance without a `done` must leave the message alone, whatever {@link DONE_TABLE} says. */

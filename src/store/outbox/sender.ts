@@ -88,7 +88,7 @@ export class Sender {
     const atMs = 'at' in options ? timeOf(options.at, action, 'at') : null
     const headers = checkedHeaders(action, options.headers)
     const id = this.#idOf(action, outbox, box, options)
-    const sequence = this.#nextSequence(outbox, box)
+    const sequence = this.#nextSequence(box)
     const hasOptions = key !== undefined || atMs !== null || headers.length > 0
     const isPlain = !hasOptions && !box.hasTopic && !this.#isInTrace
     // Whoever reads only the table of plain messages must find none that would overtake an envelope.
@@ -124,7 +124,7 @@ export class Sender {
     const box = this.#boxes.get(outbox) ?? this.#open(`send to '${outbox}'`, outbox)
     const { id, envelope } = splitTimer(text)
     this.cancel(outbox, id)
-    const key = messageKey(this.#nextSequence(outbox, box), id, box.hasDone)
+    const key = messageKey(this.#nextSequence(box), id, box.hasDone)
     this.#rows.put(box.envelopes, key, envelope)
   }
 
@@ -150,10 +150,15 @@ export class Sender {
     return box
   }
 
-  #nextSequence(outbox: string, box: Box): number {
+  #nextSequence(box: Box): number {
     box.sequence = nextSequence(box.sequence, this.#host.io.clock.wallMs())
-    this.#rows.put(SEQUENCES_TABLE, outbox, String(box.sequence))
     return box.sequence
+  }
+
+  /** Call it when the run's function has returned. */
+  finish(): void {
+    for (const [outbox, { sequence }] of this.#boxes)
+      this.#rows.put(SEQUENCES_TABLE, outbox, String(sequence))
   }
 
   #idOf(action: string, outbox: string, box: Box, options: SendOptions): string {
