@@ -10,6 +10,9 @@ import type { Message, OutboxName } from './messages.ts'
 import type { StorePlan } from './profile.ts'
 import type { Tables, Value } from './tables.ts'
 
+/** Each of the two outboxes may have a row with its last error. */
+const ERROR_ROW_BYTES_MAX = 1400
+
 export type Rows = ReadonlyMap<string, Value>
 
 /** A call of `transact`, or one run of `done`. */
@@ -179,9 +182,12 @@ export class Model {
     check(isCounted, 'size', `${messageCount} rows are left for ${found.length} messages`)
     const answerBytes = (waiting: readonly Message[]): number =>
       sizeBytes - sizeOf(state, waiting) - idCount * ID_BYTES
+    const ownBytesMax =
+      DONE_ROW_BYTES_MAX * this.messages.mayNeedDone.size +
+      ERROR_ROW_BYTES_MAX * Math.min(this.storedErrorsMax, 2)
     const isPossible =
       answerBytes(sure) >= (this.mayLackAnswers ? -REQUEST_BYTES * idCount : 0) &&
-      answerBytes(found) <= 20 * idCount + DONE_ROW_BYTES_MAX * this.messages.mayNeedDone.size
+      answerBytes(found) <= 20 * idCount + ownBytesMax
     check(isPossible, 'size', `${answerBytes(found)} bytes are left for ${idCount} answers`)
   }
 

@@ -85,7 +85,9 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
       await this.sleep(nemesis.gapMs())
       const dice = prng.float()
       const topic = prng.pick([LOG_NAME, LOG_NAME, `${LOG_NAME}.meta`])
-      if (dice < 0.5) strikeProgram(world, cluster, prng.pick(this.#programs), prng)
+      // The programs start only when the store of version 1 is written.
+      if (dice < 0.5 && this.#programs.length > 0)
+        strikeProgram(world, cluster, prng.pick(this.#programs), prng)
       else if (dice < 0.8) nemesis.strike()
       else await strikeLeader(cluster, nemesis, this.inspector, prng, topic)
     }

@@ -138,7 +138,7 @@ export interface OutboxMessage<Value> {
   /** Only if it was sent with one. */
   readonly key?: Buffer
   /** Only if it has any. */
-  readonly headers?: InboxRecord['headers']
+  readonly headers?: ReadonlyArray<{ readonly key: string; readonly value: Buffer | null }>
   /** From 1. Each instance counts its own attempts, since it has opened the store. */
   readonly attempt: number
   /**

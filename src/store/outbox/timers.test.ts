@@ -26,7 +26,7 @@ onBothLogs((run) => {
       const receiver = new Receiver()
       const store = await open(receiver.options())
       const at = io.clock.wallMs() + 10_000
-      const [, , , cancelled = '', discarded = '', first = ''] = await store.transact((tx) => [
+      const [, , , cancelled, discarded, first] = await store.transact((tx) => [
         tx.send('mails', 'd', { at: new Date(at + 5000) }),
         tx.send('mails', 'b', { at }),
         tx.send('mails', 'c', { at }),
