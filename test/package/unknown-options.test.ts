@@ -38,6 +38,8 @@ const LOG_ARGUMENTS: Arguments = {
   removeSubscriber: ['other', TYPO],
   list: ['rows', TYPO],
   count: ['rows', TYPO],
+  clear: ['rows', TYPO],
+  seek: ['orders', TYPO],
   send: ['mails', 1, TYPO],
 }
 
@@ -119,6 +121,7 @@ async function checkLogs(
     ChangeReader: [await machine.openReader('changes')],
     ResultReader: [await machine.openReader('results', { results: true })],
     AnyStore: [store],
+    Store: [store],
     ReadableStore: [store],
     ReadOnlyStore: [readable.store],
     TableReader: [lentBy((use) => store.read(use)), transaction],
