@@ -207,7 +207,8 @@ export class Inbox {
     const { offset } = cursor.next
     if (fetched.kind === 'records') {
       if (fetched.next.offset > offset) cursor.add(fetched.records, fetched.next)
-      if (cursor.fetchFailureCount >= QUIET_FAILURES) this.#clear(cursor)
+      // Otherwise the transaction that advances it does that.
+      if (!cursor.isAhead) this.#clearError(cursor)
       cursor.fetchFailureCount = 0
       return
     }
@@ -238,7 +239,7 @@ export class Inbox {
     report({ level: 'error', event: 'log.inbox.rewound', message })
   }
 
-  #clear({ partition }: Cursor): void {
+  #clearError({ partition }: Cursor): void {
     this.#context.problems.clear(partitionSubject(this.#context.name, partition))
   }
 
