@@ -136,6 +136,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'group.member.failed': [
     'A member was removed, because it sent no heartbeat, or did not do its part of a rebalance, in time; or because its group has read records that are lost.',
   ],
+  'group.member.refused': [
+    'A consumer shares no assignor with the members of its group. The message names those of both sides.',
+    'Give all clients an assignor of one name, or stop the old members before you start the new ones.',
+  ],
   'group.offsets.expired': ['The coordinator deleted expired offsets and empty groups.'],
   'group.rebalance': ['A group begins to rebalance. The message says why.'],
   'group.regex.refused': [

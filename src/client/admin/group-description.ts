@@ -63,6 +63,8 @@ export interface GroupDescription extends GroupRef {
   readonly waits: readonly PartitionWait[]
   /** False if the coordinator only keeps the group's records: its members are then unknown. */
   readonly isServed: boolean
+  /** Which client a Highwater coordinator has lately refused for its assignors, and why. */
+  readonly refusal?: string
   /** Only of a streams group. */
   readonly topology?: StreamsTopology
 }
@@ -285,6 +287,7 @@ interface AnyGroup extends Pick<DescribedGroupFields, 'groupId' | 'groupState'> 
   readonly groupEpoch?: number
   readonly assignmentEpoch?: number
   readonly assignorName?: string | null
+  readonly errorMessage?: string | null
 }
 
 function plainGroup(found: AnyGroup, kind: GroupRef['kind']): GroupDescription {
@@ -299,6 +302,7 @@ function plainGroup(found: AnyGroup, kind: GroupRef['kind']): GroupDescription {
     members: [],
     waits: [],
     isServed: true,
+    ...(found.errorMessage && { refusal: found.errorMessage }),
   }
 }
 

@@ -58,16 +58,18 @@ export function diagnose(
   const causes = hasJobs ? CAUSES.filter((cause) => cause !== standstill) : CAUSES
   const seen = causes.flatMap((cause) => cause(given))
   const settled = seen.filter(({ isSettled }) => isSettled)
+  const refused = refusedMember(given)
   const isBehind = watch.last.backlogs.some(mayHaveRecords)
   const quiet = hasJobs ? longJobs : quietPartitions
   const pace = isBehind && !isShort ? [...paceOf(given), ...quiet(given)] : []
-  const known = settled.length > 0 ? settled : [...onlyMarkers(given), ...pace]
+  const known =
+    settled.length > 0 ? [...settled, ...refused] : [...refused, ...onlyMarkers(given), ...pace]
   const findings = [...known, ...seen.filter(({ isSettled }) => !isSettled)]
   const [first] = known
   const isOpen = seen.length > settled.length || (settled.length === 0 && isBehind)
   return {
     sentence: `${lagOf(watch.last)}${first === undefined ? '' : `: ${first.reason}`}.`,
-    isProblem: settled.length > 0 || first?.cause === 'too-slow',
+    isProblem: settled.length + refused.length > 0 || first?.cause === 'too-slow',
     findings,
     watchedMs: watchedMs(watch),
     needsLongerLook: isShort && isOpen,
@@ -221,6 +223,14 @@ function differentSubscriptions({ watch, patienceMs }: Case): Finding[] {
         'One member assigns all partitions, and some clients, such as kafkajs, then go only by its own topics. Give the consumers of each topic a group id of their own, or subscribe all members to the same topics. A topic that has just been created is assigned after metadata.max.age.ms.',
     },
   ]
+}
+
+function refusedMember({ watch }: Case): Finding[] {
+  const { refusal } = watch.last.group
+  if (refusal === undefined) return []
+  const advice =
+    'Give all clients an assignor of one name. To change the client library, as from kafkajs to librdkafka, stop all old members before you start the new ones.'
+  return [{ cause: 'refused-member', reason: refusal, isSettled: true, advice }]
 }
 
 function changingMembers({ watch: { last, flows } }: Case): Finding[] {

@@ -17,6 +17,7 @@ export type Cause =
   | 'no-offset'
   | 'unassigned'
   | 'different-subscriptions'
+  | 'refused-member'
   | 'changing-members'
   | 'too-slow'
   | 'steady'

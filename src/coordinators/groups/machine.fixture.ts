@@ -66,6 +66,7 @@ export class CoreHarness {
   readonly machine: Machine<GroupStep>
   readonly state: GroupsState
   readonly log: DraftRecord[] = []
+  readonly notes: Array<GroupStep['notes'][number]> = []
   readonly answers = new Map<RequestId, unknown>()
   readonly timers = new Map<string, { atMs: number; action: Action<GroupStep> }>()
   nowMs = 1_000_000
@@ -113,6 +114,7 @@ export class CoreHarness {
   #decide(action: Action<GroupStep>): void {
     const decision = this.machine.step(this.state, this.nowMs)
     action(decision)
+    this.notes.push(...decision.notes)
     const errorCode = decision.records.length > 0 ? this.appendError : 0
     if (errorCode === 0) for (const record of decision.records) this.append(record)
     for (const { key, delayMs, action: due } of decision.timers) {

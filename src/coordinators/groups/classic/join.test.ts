@@ -11,6 +11,40 @@ const {
   UNKNOWN_MEMBER_ID,
 } = errorCodes
 
+describe('a member that shares no assignor', () => {
+  const theirs = { clientId: 'rdkafka', protocols: { range: '', roundrobin: '' } }
+  const words =
+    "that offers the assignors 'range', 'roundrobin', and the members share only 'RoundRobinAssigner'"
+
+  it('is logged once a minute, and described for ten minutes or until it gets in', () => {
+    const core = new CoreHarness()
+    core.join('g', {
+      apiVersion: 3,
+      protocols: { RoundRobinAssigner: '' },
+      sessionTimeoutMs: 90_000,
+    })
+    const logged = () => core.notes.filter(({ event }) => event === 'group.member.refused')
+    for (const _ of [1, 2]) core.join('g', theirs)
+    expect(logged().map(({ message }) => message)).toEqual([
+      expect.stringMatching(
+        new RegExp(`^Group 'g' refuses the client 'rdkafka' on \\S+: ${words}$`),
+      ),
+    ])
+    expect(core.describe('g')).toMatchObject({
+      errorCode: 0,
+      errorMessage: expect.stringContaining(words),
+    })
+    core.advance(60_000)
+    core.join('g', theirs)
+    expect(logged()).toHaveLength(2)
+    core.nowMs += 600_001
+    expect(core.describe('g').errorMessage).toBeUndefined()
+    core.join('g', theirs)
+    core.join('g', { ...theirs, protocols: { RoundRobinAssigner: '' } })
+    expect(core.describe('g').errorMessage).toBeUndefined()
+  })
+})
+
 describe('the first join', () => {
   it('gives a dynamic member of version 4 and later an id and sends it back', () => {
     const core = new CoreHarness()

@@ -10,6 +10,7 @@ import type { RequestId } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
 import { emptyGroupRecord } from '../records.ts'
+import { forgetRefusedMember, noteRefusedMember } from '../refused-members.ts'
 import { checkGroupId, routed } from '../request.ts'
 import { isLeader, newGroup, NO_BYTES, supportsProtocols } from './group.ts'
 import type { Group, JoinAnswer, JoinEvent, Member, Protocol } from './group.ts'
@@ -107,8 +108,12 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
     return refuse(errorCodes.GROUP_MAX_SIZE_REACHED, '')
   }
   if (!supportsProtocols(group, event.call.protocolType, event.call.protocols)) {
+    const { protocolType, protocolCounts, members } = group
+    const present = { protocolType: protocolType ?? '', protocolCounts, count: members.size }
+    if (members.size > 0) noteRefusedMember(step, group, event, present)
     return refuse(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
   }
+  if (memberId === '') forgetRefusedMember(group, event.context, group.members.size === 0)
   step.state.of(ClassicGroups).live.set(groupId, group)
   if (memberId === '') joinAsNew(step, group, event)
   else joinAsKnown(step, group, event)

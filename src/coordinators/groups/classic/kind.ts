@@ -8,6 +8,7 @@
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Commit, DescribedGroup, GroupKind, GroupStep, GroupView } from '../kind.ts'
 import { groupTombstone, readGroupMetadata } from '../records.ts'
+import { describeRefusedMember } from '../refused-members.ts'
 import { afterPositionCheck } from '../request.ts'
 import { metadataOf, NO_BYTES, usesConsumerProtocol } from './group.ts'
 import type { Group, Member } from './group.ts'
@@ -80,7 +81,7 @@ function viewOf(step: GroupStep, group: Group): GroupView {
     protocolType: group.protocolType ?? '',
     memberCount: group.members.size,
     metadata: step.state.of(ClassicGroups).metadata.get(groupId) ?? null,
-    describe: () => describe(group),
+    describe: () => ({ ...describe(group), ...(!isEmpty && describeRefusedMember(step, group)) }),
     checkCommit: (commit) => checkCommit(step, group, commit),
     knowsTopics: isEmpty || usesConsumerProtocol(group),
     // If the consumers' subscriptions are unknown, they may read any topic.

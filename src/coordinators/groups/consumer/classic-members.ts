@@ -9,6 +9,7 @@ import { errorCodes, JoinGroupApi, SyncGroupApi } from '../../../protocol/index.
 import { excessOf, inSteps } from '../epochs/heartbeat.ts'
 import { AWAY, senderOf } from '../epochs/members.ts'
 import type { ClassicHost, GroupStep } from '../kind.ts'
+import { forgetRefusedMember, noteRefusedMember } from '../refused-members.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
 import { assignmentBytes, byTopicId, PROTOCOL_TYPE, subscriptionOf } from './consumer-protocol.ts'
 import type { ConsumerGroup, Member } from './group.ts'
@@ -77,6 +78,12 @@ function join(step: GroupStep, group: ConsumerGroup, joining: Joining): void {
   const refuse = (next: GroupStep, errorCode: number): void =>
     next.answer(id, JoinGroupApi.refuse(call, errorCode))
   const subscription = subscriptionOf(protocols)
+  if (call.protocolType !== PROTOCOL_TYPE || !sharesProtocol(group, protocols)) {
+    const { protocolCounts, classicCount: count } = group
+    noteRefusedMember(step, group, joining, { protocolType: PROTOCOL_TYPE, protocolCounts, count })
+    return refuse(step, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
+  }
+  if (call.memberId === '') forgetRefusedMember(group, context, group.classicCount === 0)
   const former = formerOf(step, group, call)
   if (typeof former === 'number') return refuse(step, former)
   if (subscription === null) return refuse(step, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
@@ -134,19 +141,18 @@ function join(step: GroupStep, group: ConsumerGroup, joining: Joining): void {
   )
 }
 
+function sharesProtocol(group: ConsumerGroup, protocols: Joining['call']['protocols']): boolean {
+  return protocols.some(({ name }) => (group.protocolCounts.get(name) ?? 0) === group.classicCount)
+}
+
 /** Returns the member that joins again or is replaced, undefined for a new one, or an error code. */
 function formerOf(
   step: GroupStep,
   group: ConsumerGroup,
   call: Joining['call'],
 ): Member | undefined | number {
-  const { memberId, groupInstanceId: instanceId, protocols } = call
-  const isShared = protocols.some(
-    ({ name }) => (group.protocolCounts.get(name) ?? 0) === group.classicCount,
-  )
-  if (!migrationPolicy(step).mayMix || call.protocolType !== PROTOCOL_TYPE || !isShared) {
-    return errorCodes.INCONSISTENT_GROUP_PROTOCOL
-  }
+  const { memberId, groupInstanceId: instanceId } = call
+  if (!migrationPolicy(step).mayMix) return errorCodes.INCONSISTENT_GROUP_PROTOCOL
   // Its epoch is no generation. Without its id it comes back as its own successor.
   if (group.members.get(memberId)?.current.epoch === AWAY) return errorCodes.UNKNOWN_MEMBER_ID
   if (instanceId !== null && memberId !== '') return senderOf(group, memberId, instanceId)

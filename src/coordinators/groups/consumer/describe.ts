@@ -10,6 +10,7 @@ import { union } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
+import { describeRefusedMember } from '../refused-members.ts'
 import { routed } from '../request.ts'
 import { whyNotServed } from './validation.ts'
 import { consumerGroup } from './stored.ts'
@@ -54,6 +55,7 @@ export function describeConsumerGroup(step: GroupStep, groupId: string): Describ
   })
   return {
     errorCode: 0,
+    ...(group.classicCount > 0 && describeRefusedMember(step, group)),
     groupId,
     groupState: group.state,
     groupEpoch: group.epochs.groupEpoch,
