@@ -68,6 +68,22 @@ test('group describe shows tasks, topology and who waits, and the metrics count 
   expect(metrics.value(`${COORDINATOR}_streams_group_rebalance_count`)).toBeGreaterThan(1)
 })
 
+test('an application gets tasks after lowering its replicas, and no source is shown as a changelog', async () => {
+  const { client, ok } = await setUp()
+  const threadWith = (name: string, replicationFactor: number) => {
+    const topology = countingTopology('totals', ['orders'], replicationFactor)
+    const source = { name: 'orders', partitions: 0, replicationFactor, topicConfigs: [] }
+    const subtopologies = topology.subtopologies.map((it, at) =>
+      at === 0 ? { ...it, stateChangelogTopics: [source] } : it,
+    )
+    return new StreamThread(client, streamsJoin('totals', name, { ...topology, subtopologies }))
+  }
+  await threadWith('ann', 3).beat()
+  await threadWith('ann', 1).work(pause)
+  const text = await ok('group describe totals --members')
+  expect(text).toMatch(/\n0 orders -\n1 totals-repartition totals-changelog\n/)
+})
+
 test('group describe names a source topic that is missing', async () => {
   const { run, thread } = await setUp()
   await thread('ann', ['orders', 'returns']).beat()

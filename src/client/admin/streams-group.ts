@@ -25,6 +25,7 @@ export interface Subtopology {
   readonly sourceTopics: readonly string[]
   /** Those that it reads. */
   readonly repartitionTopics: readonly string[]
+  /** Without a source topic that serves as one (`topology.optimization`), which nobody may delete. */
   readonly changelogTopics: readonly string[]
 }
 
@@ -42,11 +43,14 @@ export class StreamsTasks {
 
   /** Asks the node for the topics, because a description lacks the sizes of the source topics. */
   static async of(node: NodeConnection, { topology }: Described): Promise<StreamsTasks> {
+    const sources = new Set(topology?.subtopologies?.flatMap(({ sourceTopics }) => sourceTopics))
     const subtopologies = (topology?.subtopologies ?? []).map((it) => ({
       id: it.subtopologyId,
       sourceTopics: it.sourceTopics,
       repartitionTopics: it.repartitionSourceTopics.map(({ name }) => name),
-      changelogTopics: it.stateChangelogTopics.map(({ name }) => name),
+      changelogTopics: it.stateChangelogTopics.flatMap(({ name }) =>
+        sources.has(name) ? [] : name,
+      ),
     }))
     const names = new Set(subtopologies.flatMap((it) => [...inputsOf(it), ...it.changelogTopics]))
     const request = {

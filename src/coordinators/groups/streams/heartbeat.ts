@@ -37,7 +37,8 @@ import { currentTasksRecord, profileRecord, topologyRecord } from './records.ts'
 import type { CurrentTasks, Profile } from './records.ts'
 import { NO_TASKS } from './roles.ts'
 import type { Roles } from './roles.ts'
-import { sortedBy, StoredTopology } from './stored-topology.ts'
+import { sortedBy } from './stored-topology.ts'
+import type { StoredTopology } from './stored-topology.ts'
 import { streamsGroup } from './stored.ts'
 import {
   assign,
@@ -47,7 +48,8 @@ import {
   raiseGroupEpoch,
   startDelay,
 } from './target.ts'
-import { checkForm, checkOwned, checkSameTopology, offsetsOfTasks, ownedIn } from './validation.ts'
+import { topologyAfterJoin } from './topology-change.ts'
+import { checkForm, checkOwned, offsetsOfTasks, ownedIn } from './validation.ts'
 import type { Heartbeat } from './validation.ts'
 
 type Beat = Asked<Heartbeat, HeartbeatAnswer>
@@ -111,10 +113,11 @@ function join(step: GroupStep, beat: Beat): Refusal | null {
   }
   const group = known ?? new StreamsGroup(groupId)
   disconnectUnheard(group, (id, closed) => awaitReconnect(step, roster, groupId, id, closed))
-  const refused = checkJoin(step, 'streams', group, call) ?? checkSameTopology(group, call.topology)
+  const refused = checkJoin(step, 'streams', group, call)
   if (refused !== null) return refused
+  const topology = topologyAfterJoin(step, group, call)
+  if ('errorCode' in topology) return topology
   other?.makeWayFor('streams')
-  const topology = group.topology ?? new StoredTopology(present(call.topology, 'A join has one'))
   accept(step, { ...beat, group, topology, former: predecessorOf(group, call), owned: NO_TASKS })
   return null
 }
@@ -211,7 +214,7 @@ function updateMember(step: GroupStep, beat: Accepted): { member: Member; groupE
   const profile = merged(before.profile, beat)
   const hasChanged = former === undefined || !isSameProfile(before.profile, profile)
   if (hasChanged) step.append(profileRecord(groupId, memberId, profile))
-  if (group.topology === null) step.append(topologyRecord(groupId, topology.value))
+  if (group.topology !== topology) step.append(topologyRecord(groupId, topology.value))
   const basis = basisOf(step, group, topology)
   const { groupEpoch, assignmentEpoch } = group.epochs
   const needsTarget =

@@ -3,19 +3,18 @@
  * here changes anything, so a refused request leaves no trace.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupCoordinatorService
- * (`throwIfStreamsGroupHeartbeatRequestIsInvalid`), GroupMetadataManager (`maybeUpdateTopology`).
+ * (`throwIfStreamsGroupHeartbeatRequestIsInvalid`).
  */
 import type { StreamsGroupHeartbeatRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
 import { flawInCaller, JOINS, refusal } from '../epochs/members.ts'
 import type { Refusal } from '../epochs/members.ts'
 import { holds } from './group.ts'
-import type { Member, StreamsGroup, TaskOffset } from './group.ts'
+import type { Member, TaskOffset } from './group.ts'
 import { ROLES, rolesOf } from './roles.ts'
 import type { Roles } from './roles.ts'
 import type { Configured, StoredTopology } from './stored-topology.ts'
 import { checkTopology } from './topology-check.ts'
-import type { Topology } from './topology.ts'
 
 export type Heartbeat = Decoded<typeof StreamsGroupHeartbeatRequest>
 
@@ -76,19 +75,6 @@ export function offsetsOfTasks(
     kept.set(`${partition} ${subtopologyId}`, { subtopologyId, partition, offset })
   }
   return [...kept.values()]
-}
-
-/** The first member's topology stays. A member with an older one may join, and is told so. */
-export function checkSameTopology(
-  { topology: stored }: StreamsGroup,
-  topology: Topology | null,
-): Refusal | null {
-  if (stored === null || topology === null) return null
-  if (topology.epoch < stored.value.epoch || stored.equals(topology)) return null
-  return refusal(
-    'INVALID_REQUEST',
-    'Topology updates are not supported yet. The group has another topology: stop the application and delete the group, or use another application.id.',
-  )
 }
 
 /** A task that the member has from this coordinator may have ended with its topic. It is revoked. */
