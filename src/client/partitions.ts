@@ -116,3 +116,6 @@ export interface TopicSelection {
   /** Null: all. */
   readonly partitions: readonly number[] | null
 }
+
+/** How often a reader or writer without an end asks whether its topics have more partitions. */
+export const PARTITION_CHECK_MS = 20_000

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { partitionName } from '../../base/index.ts'
 import {
   FetchLoop,
-  followingNewTopics,
+  followingTopics,
   planPartitions,
   withTopicIds,
 } from '../../client/consumer/index.ts'
@@ -148,13 +148,12 @@ async function consume(
     range,
     stopsAtEnd: options.exit === true || (filter !== null && options.follow !== true),
   })
-  const onDeleted =
-    offsetsIn(plans) === null ? followingNewTopics(client, numbers, common) : undefined
+  const following = offsetsIn(plans) === null && followingTopics(client, numbers, common)
   if (filter !== null) {
     const narrowed = await narrowToTime(client, plans, filter)
-    return search(client, narrowed, { ...common, onDeleted, filter, decoder, printer })
+    return search(client, narrowed, { ...common, ...following, filter, decoder, printer })
   }
-  await readWithProgress(client, plans, { ...common, onDeleted, take })
+  await readWithProgress(client, plans, { ...common, ...following, take })
 }
 
 /** Shows a progress bar if stdout is redirected. A range has a known number of offsets, but not of records. */

@@ -2,7 +2,7 @@
 import {
   consumeAsGroup,
   FetchLoop,
-  followingNewTopics,
+  followingTopics,
   planPartitions,
   withTopicIds,
 } from '../../client/consumer/index.ts'
@@ -119,8 +119,8 @@ async function read(
   const numbers = partition === undefined ? null : [partition]
   const chosen = await withTopicIds(client, await partitionsOf(client, [topic], numbers))
   const plans = await planPartitions(client, chosen, { ...endless, range: { from, to: null } })
-  const onDeleted = followingNewTopics(client, numbers, options)
-  await new FetchLoop(client, plans, { ...options, onDeleted }).run()
+  const following = followingTopics(client, numbers, options)
+  await new FetchLoop(client, plans, { ...options, ...following }).run()
 }
 
 /** Turns each `--property key=value` into an option `--key=value`, which is taken like any other. */

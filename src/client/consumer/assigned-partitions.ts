@@ -9,6 +9,7 @@ import type { OffsetSpec } from '../offsets/offset-spec.ts'
 import { listStartAndEndOffsets, resolveOffsets } from '../offsets/resolve.ts'
 import { nullOnError } from '../partial.ts'
 import { findDeletions, withTopicIds } from './deleted-topics.ts'
+import type { IdentifiedPartition } from './deleted-topics.ts'
 import { FetchLoop } from './fetch-loop.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 
@@ -22,20 +23,40 @@ export interface GroupConsumerOptions extends FetchLoopOptions {
   readonly from: OffsetSpec
   /** Stop at the end offsets that the partitions had when they were assigned. */
   readonly stopsAtEnd: boolean
+  /** Default: none is. See {@link withNewPartitionsFromStart}. */
+  readonly isNew?: (partition: IdentifiedPartition) => boolean
+}
+
+/**
+ * Makes `from` count only for the partitions that exist now. With 'end', a member would skip what was
+ * written to a later one before it got it.
+ */
+export async function withNewPartitionsFromStart<Options extends GroupConsumerOptions>(
+  client: ClusterClient,
+  options: Options,
+): Promise<Options> {
+  if (options.from.kind === 'start') return options
+  const { topics } = await client.metadata(options.topics)
+  const isNew = ({ topic, topicId, partition }: IdentifiedPartition): boolean => {
+    const known = topics.find(({ name, errorCode }) => name === topic && errorCode === 0)
+    if (known === undefined) return false
+    return known.topicId !== (topicId ?? known.topicId) || partition >= known.partitions.length
+  }
+  return { ...options, isNew }
 }
 
 /** Begins each partition at its committed offset, or at `from` if it has none. */
 export async function planAssigned(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
-  { groupId, from, stopsAtEnd, isolation, warn }: GroupConsumerOptions,
+  { groupId, from, stopsAtEnd, isolation, warn, isNew }: GroupConsumerOptions,
 ): Promise<PartitionPlan[]> {
   if (partitions.length === 0) return []
   const assigned = await withTopicIds(client, partitions)
   const committed = await committedOffsets(client, groupId, assigned, { requireStable: true })
   const known = new Map(committed.map((item) => [partitionName(item), item.offset]))
   const ends = await listStartAndEndOffsets(client, assigned, isolation)
-  const uncommitted = assigned.filter((it) => !known.has(partitionName(it)))
+  const uncommitted = assigned.filter((it) => !known.has(partitionName(it)) && !isNew?.(it))
   const starts = await resolveOffsets(client, uncommitted, from, ends, { isolation, warn })
   return assigned.map((partition) => {
     const name = partitionName(partition)

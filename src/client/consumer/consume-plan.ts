@@ -50,15 +50,24 @@ export async function planPartitions(
   })
 }
 
-/** An `onDeleted` for a reader without an end: it goes on at the start of a new topic of the same name. */
-export function followingNewTopics(
+/**
+ * The options for a reader without an end. It goes on at the start of a new topic of the same name,
+ * and of new partitions unless it has chosen its `numbers`.
+ */
+export function followingTopics(
   client: ClusterClient,
   numbers: readonly number[] | null,
   options: Pick<FetchLoopOptions, 'signal' | 'warn'>,
-): NonNullable<FetchLoopOptions['onDeleted']> {
-  return async (deletion) => {
-    if (!(await untilCreatedAgain(client, deletion, options))) return []
-    const found = await withTopicIds(client, await partitionsOf(client, [deletion.topic], numbers))
-    return found.map((it) => ({ ...it, from: 0, to: null }))
+): Pick<FetchLoopOptions, 'onDeleted' | 'findsNewPartitions'> {
+  return {
+    findsNewPartitions: numbers === null,
+    async onDeleted(deletion) {
+      if (!(await untilCreatedAgain(client, deletion, options))) return []
+      const found = await withTopicIds(
+        client,
+        await partitionsOf(client, [deletion.topic], numbers),
+      )
+      return found.map((it) => ({ ...it, from: 0, to: null }))
+    },
   }
 }

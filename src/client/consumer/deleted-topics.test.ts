@@ -58,8 +58,8 @@ function read(world: QueueWorld, kind: (typeof KINDS)[number], held?: Promise<vo
     }
     const found = await consumer.withTopicIds(client, [{ topic: 't', partition: 0 }])
     const plans = found.map((it) => ({ ...it, from: 0, to: to ?? null }))
-    const onDeleted = to ? undefined : consumer.followingNewTopics(client, null, options)
-    return new consumer.FetchLoop(client, plans, { ...options, onDeleted }).run()
+    const following = to ? {} : consumer.followingTopics(client, null, options)
+    return new consumer.FetchLoop(client, plans, { ...options, ...following }).run()
   }
   const ended = run().then(
     () => 'ended',

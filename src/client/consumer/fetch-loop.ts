@@ -5,6 +5,7 @@
  */
 import { partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
+import { repeat } from '../../io/index.ts'
 import { errorCodes, isRetriable as isRetriableCode } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -15,7 +16,7 @@ import { batchesOf, fetchOnce, fetchById } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'
 import { listOffsets, START } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
-import { findLeaderships } from '../partitions.ts'
+import { findLeaderships, PARTITION_CHECK_MS } from '../partitions.ts'
 
 /** The loop gives up after failing for this long without progress. */
 const FAILING_MS_MAX = 60_000
@@ -55,6 +56,8 @@ export interface FetchLoopOptions {
   readonly onWait?: (waits: readonly Wait[]) => void
   /** Resolves with the plans that replace those of a deleted topic. Default: the loop fails. */
   readonly onDeleted?: ((deletion: Deletion) => Promise<readonly PartitionPlan[]>) | undefined
+  /** Also reads the partitions that are added to its topics, from their start and without an end. */
+  readonly findsNewPartitions?: boolean
 }
 
 interface State extends IdentifiedPartition {
@@ -81,6 +84,8 @@ export class FetchLoop {
   readonly #backoff: Backoff
   #isStopped = false
   #movedMs: number
+  /** Tells `run` that partitions were added. */
+  #onAdded = (): void => {}
 
   constructor(client: ClusterClient, plans: readonly PartitionPlan[], options: FetchLoopOptions) {
     this.#client = client
@@ -90,7 +95,7 @@ export class FetchLoop {
     this.#backoff = new Backoff(client, FAILING_MS_MAX)
   }
 
-  /** The next offset to read in each partition, in the order of the plans; then those of `onDeleted`. */
+  /** The next offset to read in each partition, in the order of the plans; then those that came later. */
   get positions(): ReadonlyArray<IdentifiedPartition & { readonly position: number }> {
     return this.#states
   }
@@ -98,6 +103,14 @@ export class FetchLoop {
   /** Resolves when all partitions reach their end, `take` stops the loop, or the signal aborts. */
   async run(): Promise<void> {
     const loops = new Map<number, Promise<void>>()
+    const timer = this.#options.findsNewPartitions
+      ? // The next check tries again, and the fetches report an outage.
+        repeat(
+          this.#client.io.clock,
+          PARTITION_CHECK_MS,
+          () => void this.#addNewPartitions().catch(() => {}),
+        )
+      : null
     try {
       while (!this.#isOver()) {
         await this.#findLeaders()
@@ -109,17 +122,39 @@ export class FetchLoop {
         await this.#waitForChange(loops)
       }
     } finally {
+      timer?.cancel()
       this.#isStopped = true
       await Promise.allSettled(loops.values())
     }
   }
 
-  /** Waits until some loop has ended, or it is time to look for missing leaders again. */
+  async #addNewPartitions(): Promise<void> {
+    const names = new Set(this.#unfinished().map(({ topic }) => topic))
+    const { topics } = await this.#client.metadata([...names])
+    const byTopic = Map.groupBy(this.#unfinished(), ({ topic }) => topic)
+    const added = topics.flatMap(({ name, topicId, partitions }) => {
+      const known = byTopic.get(name ?? '') ?? []
+      const [first] = known
+      // A new topic of the same name is a matter for `onDeleted`.
+      if (first === undefined || (first.topicId ?? topicId) !== topicId) return []
+      return Array.from({ length: partitions.length - known.length }, (_, at) =>
+        stateOf({ topic: first.topic, topicId, partition: known.length + at, from: 0, to: null }),
+      )
+    })
+    if (added.length === 0) return
+    this.#states = [...this.#states, ...added]
+    this.#movedMs = this.#client.nowMs()
+    this.#onAdded()
+  }
+
+  /** Waits until some loop has ended, partitions were added, or it is time to look for missing leaders again. */
   async #waitForChange(loops: ReadonlyMap<number, Promise<void>>): Promise<void> {
     const waits = [...loops.values()]
     const isMissing = this.#unfinished().some(({ leaderId }) => leaderId === null)
     if (isMissing) waits.push(this.#client.sleep(LEADER_RETRY_MS))
-    if (waits.length > 0) await Promise.race(waits)
+    if (waits.length === 0) return
+    if (this.#options.findsNewPartitions) waits.push(new Promise((it) => (this.#onAdded = it)))
+    await Promise.race(waits)
   }
 
   #isOver(): boolean {
@@ -181,7 +216,8 @@ export class FetchLoop {
     const { onDeleted } = this.#options
     if (onDeleted === undefined) throw deletionError(deletion)
     for (const state of this.#states) state.isDeleted ||= state.topic === deletion.topic
-    this.#states = [...this.#states, ...(await onDeleted(deletion)).map(stateOf)]
+    const plans = await onDeleted(deletion)
+    this.#states = [...this.#states, ...plans.map(stateOf)]
     this.#movedMs = this.#client.nowMs()
     this.#backoff.reset()
   }

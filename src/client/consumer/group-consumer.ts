@@ -2,7 +2,7 @@
 import type { TopicPartition } from '../../base/index.ts'
 import { aborted } from '../../io/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { planAssigned, readAndCommit } from './assigned-partitions.ts'
+import { planAssigned, readAndCommit, withNewPartitionsFromStart } from './assigned-partitions.ts'
 import type { GroupConsumerOptions } from './assigned-partitions.ts'
 import { untilCreatedAgain } from './deleted-topics.ts'
 import type { Deletion } from './deleted-topics.ts'
@@ -10,8 +10,9 @@ import { GroupMember } from './group-member.ts'
 
 export async function consumeAsGroup(
   client: ClusterClient,
-  options: GroupConsumerOptions,
+  given: GroupConsumerOptions,
 ): Promise<void> {
+  const options = await withNewPartitionsFromStart(client, given)
   const member = new GroupMember(client, options.groupId, options.topics)
   try {
     while (!options.signal.aborted && (await consumeGeneration(client, member, options)));

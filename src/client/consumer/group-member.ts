@@ -28,6 +28,7 @@ import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { commitOffsets } from '../offsets/commit.ts'
 import type { Commit } from '../offsets/commit.ts'
+import { PARTITION_CHECK_MS } from '../partitions.ts'
 import { assignRange } from './range-assignor.ts'
 
 const SESSION_MS = 45_000
@@ -60,6 +61,9 @@ export class GroupMember {
   #memberId = ''
   #generationId = -1
   #heartbeats: Timer | null = null
+  /** Only in the leader: how many partitions of each topic it has assigned. */
+  #assignedCounts: ReadonlyMap<string, number> | null = null
+  #checkedMs = 0
 
   constructor(client: ClusterClient, groupId: string, topics: readonly string[]) {
     this.#client = client
@@ -161,6 +165,7 @@ export class GroupMember {
 
   async #sync(joined: Joined): Promise<TopicPartition[]> {
     const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
+    this.#assignedCounts = null
     const assignments = isLeader ? await this.#assign(joined.members) : []
     const node = await this.#client.coordinator(this.groupId, 'group')
     const { errorCode, assignment } = await node.send(
@@ -191,14 +196,28 @@ export class GroupMember {
       return { memberId, instanceId, topics: read?.topics ?? [] }
     })
     const wanted = [...new Set(subscribers.flatMap(({ topics }) => topics))]
-    const { topics } = await this.#client.metadata(wanted)
-    const counts = topics.map(({ name, partitions }) => [name ?? '', partitions.length] as const)
-    return [...assignRange(subscribers, new Map(counts))].map(([memberId, topics]) => ({
+    const counts = (this.#assignedCounts = await this.#countPartitions(wanted))
+    return [...assignRange(subscribers, counts)].map(([memberId, topics]) => ({
       memberId,
       assignment: writeConsumerProtocol(ConsumerProtocolAssignment, PROTOCOL_VERSION, {
         assignedPartitions: topics,
       }),
     }))
+  }
+
+  async #countPartitions(names: readonly string[]): Promise<Map<string, number>> {
+    this.#checkedMs = this.#client.nowMs()
+    const { topics } = await this.#client.metadata(names)
+    return new Map(topics.map(({ name, partitions }) => [name ?? '', partitions.length]))
+  }
+
+  /** The coordinator does not know of partitions. It rebalances when the leader joins again. */
+  async #hasNewPartitions(): Promise<boolean> {
+    const assigned = this.#assignedCounts
+    if (assigned === null || this.#client.nowMs() - this.#checkedMs < PARTITION_CHECK_MS)
+      return false
+    const counts = await this.#countPartitions([...assigned.keys()])
+    return [...counts].some(([topic, count]) => count > (assigned.get(topic) ?? 0))
   }
 
   #mustRejoin(error: unknown): boolean {
@@ -237,6 +256,6 @@ export class GroupMember {
       memberId: this.#memberId,
     })
     if (errorCode === errorCodes.UNKNOWN_MEMBER_ID) this.#memberId = ''
-    return errorCode !== 0 && !isRetriableCode(errorCode)
+    return errorCode === 0 ? this.#hasNewPartitions() : !isRetriableCode(errorCode)
   }
 }

@@ -1,5 +1,5 @@
 export { AbortedFilter } from './aborted-filter.ts'
-export { followingNewTopics, planPartitions } from './consume-plan.ts'
+export { followingTopics, planPartitions } from './consume-plan.ts'
 export { withTopicIds } from './deleted-topics.ts'
 export { FetchLoop } from './fetch-loop.ts'
 export type { FetchLoopOptions, PartitionPlan, Wait } from './fetch-loop.ts'

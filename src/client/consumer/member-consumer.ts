@@ -12,7 +12,7 @@ import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { commitOffsets } from '../offsets/commit.ts'
 import type { Commit } from '../offsets/commit.ts'
-import { planAssigned, readAndCommit } from './assigned-partitions.ts'
+import { planAssigned, readAndCommit, withNewPartitionsFromStart } from './assigned-partitions.ts'
 import type { GroupConsumerOptions } from './assigned-partitions.ts'
 import { deletionTeller } from './deleted-topics.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
@@ -31,10 +31,8 @@ export interface MemberOptions extends GroupConsumerOptions {
 }
 
 /** Resolves when the member has left: at the signal, at the end, or when `take` has stopped it. */
-export async function consumeAsMember(
-  client: ClusterClient,
-  options: MemberOptions,
-): Promise<void> {
+export async function consumeAsMember(client: ClusterClient, given: MemberOptions): Promise<void> {
+  const options = await withNewPartitionsFromStart(client, given)
   const member = new Membership(client, 'consumer', options)
   try {
     await new MemberConsumer(client, member, options).run()

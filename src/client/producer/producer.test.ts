@@ -11,7 +11,7 @@ const OPTIONS = {
 } as const
 
 it(
-  'writes to new partitions after a refresh',
+  'writes to new partitions within half a minute',
   inWorld(async (world) => {
     const client = world.client()
     const acked: number[] = []
@@ -21,7 +21,8 @@ it(
     await addPartitions(client, [{ name: 't', count: 3 }])
     await world.sleep(1_000)
     expect(() => producer.add(record)).toThrow(/partition 2 of 't': it has 1/)
-    await producer.refresh()
+    await world.sleep(28_000)
+    await producer.findNewPartitions()
     producer.add(record)
     await producer.flush()
     expect([producer.partitionCount, acked]).toEqual([3, [2]])

@@ -10,6 +10,7 @@ import type { Codec } from '../../records/index.ts'
 import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { ArgumentError, KafkaError, isRetriable } from '../errors.ts'
+import { PARTITION_CHECK_MS } from '../partitions.ts'
 import type { ProducedRecord } from '../record.ts'
 import { BatchQueue, estimateSize } from './batch-queue.ts'
 import type { BatchSettings, ProducerIdentity } from './batch-queue.ts'
@@ -60,6 +61,7 @@ export class Producer {
   #timer: Timer | null = null
   #bufferedBytes = 0
   #sticky = 0
+  #checkedMs: number
   #failure: unknown = null
   #isTopicMissing = false
   /** Resolves when the next request has ended. */
@@ -74,6 +76,7 @@ export class Producer {
     this.#client = client
     this.#topic = topic
     this.#options = options
+    this.#checkedMs = client.nowMs()
     const { codec, compressionLevel, batchBytes = BATCH_BYTES } = options
     this.#settings = { codec, compressionLevel, identity, batchBytes }
     this.#addQueues()
@@ -126,8 +129,15 @@ export class Producer {
     this.#throwFailure()
   }
 
+  /** Await it before adding records, so that keys go where other producers send them. It rarely asks. */
+  async findNewPartitions(): Promise<void> {
+    if (this.#client.nowMs() - this.#checkedMs < PARTITION_CHECK_MS) return
+    await this.#refresh()
+    this.#checkedMs = this.#client.nowMs()
+  }
+
   /** Looks for new leaders and partitions. Keeps what it knows if the cluster does not answer. */
-  async refresh(): Promise<void> {
+  async #refresh(): Promise<void> {
     try {
       const topic = await this.#client.topic(this.#topic.name ?? '')
       if (this.#options.failsIfTopicRecreated && topic.topicId !== this.#topic.topicId) {
@@ -205,7 +215,7 @@ export class Producer {
     const backoff = queues.map((it) => this.#backoffs.get(it.partition)).find(Boolean)
     try {
       if (!isRetriable(error) || (await backoff?.wait()) === false) throw error
-      await this.refresh()
+      await this.#refresh()
     } catch (failure) {
       this.#failure ??= failure
     }

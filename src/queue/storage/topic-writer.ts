@@ -16,8 +16,6 @@ import { batchBytesOf } from './job-record.ts'
 const BATCH_BYTES = 32 * 1024
 /** How long to retry opening a producer. The default of Kafka's `delivery.timeout.ms`. */
 const OPEN_TIMEOUT_MS = 120_000
-/** How often to refresh the metadata, to find new partitions. */
-const REFRESH_MS = 60_000
 
 /**
  * With these errors the leader has lost the producer's state, its last records, or the whole topic.
@@ -52,7 +50,6 @@ export class TopicWriter {
   #gzipWriter: TopicWriter | null = null
   /** Null before the first write, and after a failure, which makes a producer unusable. */
   #producer: Producer | null = null
-  #refreshedMs = 0
   #isPrepared = false
   #nextPartition: number
   /** The write that has not been sent yet, and so can accept more records. */
@@ -172,10 +169,7 @@ export class TopicWriter {
   }
 
   async #send(producer: Producer, records: ReadonlySet<ProducedRecord>): Promise<void> {
-    if (this.#client.nowMs() - this.#refreshedMs >= REFRESH_MS) {
-      await producer.refresh()
-      this.#refreshedMs = this.#client.nowMs()
-    }
+    await producer.findNewPartitions()
     for (const record of records) {
       const partition = record.partition ?? this.#nextPartition++ % producer.partitionCount
       producer.add({ ...record, partition })
@@ -184,7 +178,6 @@ export class TopicWriter {
   }
 
   #openProducer(): Promise<Producer> {
-    this.#refreshedMs = this.#client.nowMs()
     return Producer.open(this.#client, this.#topic, {
       acks: -1,
       codec: this.#codec,
