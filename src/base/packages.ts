@@ -6,6 +6,7 @@ export const LAZY_PACKAGES = [
   '@aws-sdk/credential-provider-node',
   '@node-rs/crc32',
   'croner',
+  'csv-parse/sync',
   'fs-native-extensions',
   'lz4-napi',
   'node-forge',

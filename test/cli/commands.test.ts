@@ -126,8 +126,19 @@ describe('topic and config', () => {
 })
 
 describe('produce and consume', () => {
+  it('read CSV, and stop before a line that -K cannot cut', async () => {
+    const table = '\ufeffid;name\r\n1;"Green\ntea"\r\n;\r\n2;Cake\r\n'
+    await ok(['produce', 'table', '--format', 'csv', '--key-field', 'id'], table)
+    const refused = await hw(['produce', 'table', '-K,'], { stdin: table })
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('a semicolon') })
+    expect(await lines(['consume', 'table', '-e', '-f', '%k %s\\n'])).toEqual([
+      '1 {"id":"1","name":"Green\\ntea"}',
+      '2 {"id":"2","name":"Cake"}',
+    ])
+  })
+
   it('carry keys, headers and tombstones', async () => {
-    await ok(['produce', 'kinds', '-K:', '-Z', '-H', 'h=1'], 'k:v\nk:\nplain\n')
+    await ok(['produce', 'kinds', '-K:', '-Z', '-H', 'h=1'], 'k:v\nk:\n:plain\n')
     const format = '%p@%o %k=%s (%K,%S) %h\\n'
     expect(await lines(['consume', 'kinds', '-e', '-f', format, '-Z'])).toEqual([
       '0@0 k=v (1,1) h=1',

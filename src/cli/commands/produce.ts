@@ -33,7 +33,7 @@ import type { TimeUnit } from '../text/time.ts'
 import { isUnknown, noteCreation } from './produce/new-topic.ts'
 
 interface ProduceOptions extends EncodingOptions, ForceOptions {
-  readonly format: Format
+  readonly format: Format | 'csv'
   readonly key?: string
   readonly keyDelimiter?: string
   readonly header?: readonly string[]
@@ -72,6 +72,7 @@ export function register(program: Command): void {
         'highwater produce orders -K: -z zstd orders.txt           lines such as key:value',
         "echo 'k:' | highwater produce users -K: -Z                a tombstone for k",
         'highwater produce cities --key-field id cities.jsonl      rows such as {"id":1,"city":"Graz"}',
+        'highwater produce cities --format csv --key-field id cities.csv',
         'highwater produce images --key logo --whole logo.png',
         'highwater produce orders --value-subject orders-value orders.jsonl',
         'highwater consume orders -e --format json | highwater produce copy --format json -b other:9092',
@@ -87,8 +88,10 @@ export function register(program: Command): void {
 
 const INPUT_HELP = `
 Input: UTF-8, or UTF-16 with a byte order mark; lines may end as on Windows. Of text, all other bytes stay as
-  they are, and with -D or --whole each of them.
-Keys: -K cuts a line at the first delimiter, and knows no quotes. A line without it is all value. Both get a warning.
+  they are, and with -D or --whole each of them. Blank lines at the end are no records.
+Keys: -K cuts a line at the first delimiter. A line without it is an error, unless --key gives it a key. So are a key
+  in quotes, a cell that goes on in the next line, and bytes that are no UTF-8.
+CSV: each row becomes a JSON object with the names of the header. Cells are text, unless a schema gives their types.
 JSON records: {"key":"k","payload":"v","headers":["name","value"],"ts":1700000000000}
   One a line, over several lines, or in a list. Key, payload and header values are strings, null, or {"base64":"..."};
   all may be left out. "value" stands for "payload". Lines of 'consume --format json' are such records; with
@@ -102,9 +105,9 @@ function addInputOptions(command: Command): void {
     .addOption(
       new Option(
         '-f, --format <format>',
-        'of the input; json: records as objects, and a summary as JSON on stdout',
+        'of the input; json: records as objects, and a summary as JSON on stdout; csv: a table with a header',
       )
-        .choices(['text', 'json'])
+        .choices(['text', 'json', 'csv'])
         .default('text'),
     )
     .option('-k, --key <key>', 'for records without a key of their own')
@@ -130,7 +133,10 @@ function addInputOptions(command: Command): void {
     .option('--keep-partition', 'JSON records go to the partition they name')
     .option('--rows', 'the input is JSON objects of any kind, and each is the value of a record')
     .addOption(
-      new Option('--key-field <name>', 'as --rows; the key is this field of the object').implies({
+      new Option(
+        '--key-field <name>',
+        'as --rows; the key is this field of the object, or this column of CSV',
+      ).implies({
         rows: true,
       }),
     )
@@ -204,6 +210,7 @@ async function feed(
 ): Promise<void> {
   try {
     for await (const records of readInput(files, input, stopSignal())) {
+      await producer.findNewPartitions()
       for (const record of records) producer.add(record)
       await producer.room()
     }
@@ -217,10 +224,20 @@ function inputOptions(options: ProduceOptions, encoders: Encoders): InputOptions
   const keyDelimiter = options.keyDelimiter === undefined ? null : unescape(options.keyDelimiter)
   if (delimiter?.length === 0 || keyDelimiter?.length === 0)
     throw new UsageError('Cannot use an empty delimiter')
+  const isCsv = options.format === 'csv'
+  if (
+    isCsv &&
+    (delimiter ?? keyDelimiter ?? options.whole ?? options.keepPartition) !== undefined
+  ) {
+    throw new UsageError(
+      'Cannot use --delimiter, --key-delimiter, --whole or --keep-partition for CSV: its separator is detected, and --key-field names the key',
+    )
+  }
   if (options.rows === true && (keyDelimiter !== null || options.keepPartition === true))
     throw new UsageError('Cannot use --key-delimiter or --keep-partition for rows: see --key-field')
   return {
-    form: options.rows === true ? 'rows' : options.format,
+    form: options.rows === true && !isCsv ? 'rows' : options.format,
+    isLiteral: options.isKafkaScript === true,
     delimiter,
     isWhole: options.whole === true,
     keyDelimiter,

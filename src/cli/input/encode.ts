@@ -1,12 +1,14 @@
 /** Encodes the keys and values of the input, which are text, by a schema or as numbers. Pure. */
 import { decodeText, decodeUtf8, InputError } from '../../base/text-files/index.ts'
-import type { Part } from '../../client/decoding/index.ts'
+import type { Codec, Part } from '../../client/decoding/index.ts'
 import type { ProducedRecord } from '../../client/index.ts'
 import { asObject } from '../text/json-lines.ts'
 import type { JsonItem } from '../text/json-row.ts'
 
 /** Throws an Error that names the field which does not fit. */
-export type Encoder = (text: string) => Uint8Array
+export type Encoder = ((text: string) => Uint8Array) & {
+  readonly typeOfField?: Codec['typeOfField']
+}
 
 /** Null leaves a part as it is. */
 export type Encoders = Readonly<Record<Part, Encoder | null>>

@@ -8,6 +8,7 @@ import type { InputOptions } from './record-input.ts'
 
 const plain: InputOptions = {
   form: 'text',
+  isLiteral: false,
   delimiter: null,
   isWhole: false,
   keyDelimiter: null,
@@ -30,38 +31,64 @@ function read(text: string, changes: Partial<InputOptions> = {}): unknown {
   return { ...rest, key: key?.toString() ?? null, value: value?.toString() ?? null }
 }
 
-describe('a key delimiter that does not fit the file', () => {
-  async function warningsOf(text: string, changes: Partial<InputOptions> = {}): Promise<string> {
+describe('a key delimiter', () => {
+  /** The records as `key=value`, and then the refusal if there is one. */
+  async function cut(
+    text: string | Buffer,
+    changes: Partial<InputOptions> = {},
+  ): Promise<string[]> {
     const file = join(temporaryFolder('keys'), 'in')
     writeFileSync(file, text)
-    const warnings: string[] = []
     const options = { ...plain, keyDelimiter: Buffer.from(','), ...changes }
-    const warn = (message: string): void => void warnings.push(message.replaceAll(file, 'in'))
-    for await (const _ of readInput([file], { ...options, warn }, new AbortController().signal));
-    return warnings.join('\n')
+    const results: string[] = []
+    try {
+      for await (const records of readInput([file], options, new AbortController().signal))
+        results.push(...records.map(({ key, value }) => `${String(key)}=${String(value)}`))
+    } catch (error) {
+      results.push((error as Error).message.replace(file, 'in'))
+    }
+    return results
   }
 
   it.each([
-    [
-      'a;1\r\nb;2\r\nc,3\r\n',
-      /^no key delimiter ',' in 2 of 3 lines of in .*line 1.*\n.*semicolon.*-K ';'$/,
-    ],
-    ['a\t12:00\nb\t13:00\n', /2 of 2 lines.*\n.*a tab.*-K '\\t'$/],
-    ['a;1,50\nb;2,75\n', /^the lines of in seem to be cut by a semicolon/],
-    ['a,1\nPage: 2\nb,2\n', /^no key delimiter ',' in 1 of 3 lines of in \(first: line 2\)[^\n]*$/],
-    ['a 1\nb 2\n\n', /3 of 3 lines.*\n.*a space/],
-    ['\uFEFF"a","1"\n"b",2\nc,3\n', /^the quotes became part of the key in 2 of 3 lines/],
-    ['a,1\n"Doe, Jo",2\n', /^the key was cut at a delimiter within quotes in 1 of 2 lines.*line 2/],
-  ])('gets a warning: %j', async (text, warning) => {
-    expect(await warningsOf(text)).toMatch(warning)
+    ['id;name\r\nb;2\r\n', /line 1 of in: it has no key delimiter ','.*semicolon.*-K ';'/],
+    ['a\t12:00\n', /line 1 .*a tab.*-K '\\t'/],
+    ['a;1,50\nb;2,75\n', /line 1 .*its key has a semicolon/],
+    ['\uFEFF"a","1"\n', /line 1 .*its key is in quotes/],
+    ['a,1\rb,2\r', /line 1 .*carriage returns/],
+  ])('refuses the file %j before any record', async (text, refusal) => {
+    expect(await cut(text)).toEqual([expect.stringMatching(refusal)])
   })
 
-  it('gets none where all is as it should be', async () => {
-    expect(await warningsOf('user:1,a;b\nuser:2,"c"\n,d\n')).toBe('')
-    expect(await warningsOf('a;1\n"b"\n', { keyDelimiter: null })).toBe('')
-    const encoders = { key: (text: string) => Buffer.from(text), value: null }
-    expect(await warningsOf('"a",1\n', { encoders })).toBe('')
+  it.each([
+    ['Page 2', /no key delimiter/],
+    ['', /it is blank/],
+    ['"Doe, Jo",2', /its key is in quotes/],
+    ['b,"Cake\nwith cream, large"', /a quote is not closed/],
+    ['b,"c","5"" nail\nlong, thin"', /a quote is not closed/],
+    ['b,Grüner Tee', /0xfc after "b,Gr".*WINDOWS-1252/],
+  ])('refuses the line %j, and ends there', async (line, refusal) => {
+    const results = await cut(Buffer.from(`a,1\n${line}\nc,3\n`, 'latin1'))
+    expect(results).toEqual(['a=1', expect.stringMatching(refusal)])
+    expect(results[1]).toContain('line 2 of in')
   })
+
+  it('takes the lines that fit', async () => {
+    const lines = ['user:1,a;b', 'a;b,"c, d"', ',ü', 'j,{"a":"\\"","b":1}', 's,"a\\""', 'n,5" nail']
+    const wanted = lines.map((line) => line.replace(',', '='))
+    expect(await cut(`${lines.join('\n')}\n\n`)).toEqual(wanted)
+    expect(await cut('a,1\nb\n', { key: Buffer.from('k') })).toEqual(['a=1', 'k=b'])
+    const encoders = { key: (text: string) => Buffer.from(text), value: null }
+    expect(await cut('"a",1\n', { encoders })).toEqual(['"a"=1'])
+  })
+
+  it.each([{ delimiter: Buffer.from('\n') }, { isLiteral: true }])(
+    'takes any bytes with %j',
+    async (changes) => {
+      const bytes = Buffer.from('"a","ü\n', 'latin1')
+      expect(await cut(bytes, changes)).toEqual(['"a"="\ufffd'])
+    },
+  )
 })
 
 describe('toRecord', () => {
@@ -82,7 +109,7 @@ describe('toRecord', () => {
   it('cuts at the first key delimiter only', () => {
     const keyDelimiter = Buffer.from('::')
     expect(read('k::v::w', { keyDelimiter })).toMatchObject({ key: 'k', value: 'v::w' })
-    expect(read('k:v', { keyDelimiter })).toMatchObject({ key: null, value: 'k:v' })
+    expect(() => read('k:v', { keyDelimiter })).toThrow("no key delimiter '::'")
     expect(read('::v', { keyDelimiter })).toMatchObject({ key: '', value: 'v' })
   })
 
@@ -165,6 +192,12 @@ describe('readInput', () => {
     expect(await readBytes(delimited, options)).toEqual(['a', 'b'])
     const whole = Buffer.from('\ufeff{\n"value":"a"}', 'utf16le')
     expect(await readBytes(whole, { form: 'json', isWhole: true })).toEqual(['a'])
+  })
+
+  it('takes a row of CSV without its key only on request', async () => {
+    const [table, csv] = [Buffer.from('id,price\n,2\n'), { form: 'csv', keyField: 'id' } as const]
+    await expect(readBytes(table, csv)).rejects.toThrow(/line 2 of .*'id', is empty/)
+    expect(await readBytes(table, { ...csv, emptyIsNull: true })).toEqual(['{"id":"","price":"2"}'])
   })
 
   it('names the line or record that is bad', async () => {

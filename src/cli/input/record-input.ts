@@ -1,4 +1,5 @@
 /** Reads records from stdin or files, according to the options of `produce`. */
+import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import type { Readable } from 'node:stream'
@@ -13,12 +14,14 @@ import { encodeRecord, fieldsToEncode } from './encode.ts'
 import type { Encoders } from './encode.ts'
 import { JsonReader } from './json-reader.ts'
 import type { Place } from './json-reader.ts'
-import { KeyCheck } from './key-check.ts'
+import { KeyCheck, missingDelimiterError } from './key-check.ts'
 import { linesOf, splitAt } from './split.ts'
 
 export interface InputOptions {
-  /** `json`: records as objects; `rows`: objects that are the values of records. */
-  readonly form: 'text' | 'json' | 'rows'
+  /** `json`: records as objects; `rows`: objects that are the values of records; `csv`: rows of a table. */
+  readonly form: 'text' | 'json' | 'rows' | 'csv'
+  /** For Kafka's script: every line is a record, and none is refused. */
+  readonly isLiteral: boolean
   /** Separates records. If null, records are lines of text or JSON objects in any layout. */
   readonly delimiter: Buffer | null
   /** Every file is one record. */
@@ -69,15 +72,10 @@ async function* readStream(
   signal: AbortSignal,
 ): AsyncGenerator<ProducedRecord[]> {
   const place: Place = { number: 0 }
-  const { form, keyDelimiter, encoders } = options
-  const keys =
-    form === 'text' && keyDelimiter !== null
-      ? new KeyCheck(keyDelimiter, encoders.key !== null)
-      : null
   const unit = options.isWhole || options.delimiter !== null ? 'record' : 'line'
   try {
     const chunks = addAbortSignal(signal, stream) as AsyncIterable<Buffer>
-    for await (const addTo of arrivals(chunks, options, place, keys)) {
+    for await (const addTo of arrivals(chunks, options, place)) {
       const records: ProducedRecord[] = []
       try {
         addTo(records)
@@ -91,8 +89,6 @@ async function* readStream(
     const isBad = error instanceof InputError && place.number > 0
     const where = isBad ? `${unit} ${place.number} of ${name}` : name
     throw new InputError(`Cannot read ${where}: ${(error as Error).message}`)
-  } finally {
-    for (const warning of keys?.warnings(name, unit) ?? []) options.warn(warning)
   }
 }
 
@@ -103,21 +99,53 @@ async function* arrivals(
   chunks: AsyncIterable<Buffer>,
   options: InputOptions,
   place: Place,
-  keys: KeyCheck | null,
 ): AsyncGenerator<Arrival> {
   const { delimiter, isWhole, form } = options
+  if (form === 'csv') return yield* csvArrivals(chunks, options, place)
   if (form !== 'text' && !isWhole && delimiter === null)
     return yield* jsonArrivals(chunks, options, place)
-  for await (const pieces of piecesOf(chunks, options)) {
+  const keys = keyCheckOf(options)
+  for await (const pieces of piecesOf(chunks, options, keys)) {
     yield (records) => {
       for (const piece of pieces) {
         place.number += 1
-        if (keys !== null && !isSkipped(piece, options)) keys.add(piece, place.number)
-        const record = toRecord(piece, options)
+        const record = toRecord(piece, options, keys)
         if (record !== null) records.push(record)
       }
     }
   }
+}
+
+/** Only for lines of text. A delimiter with a control character, other than a tab, is for any bytes. */
+function keyCheckOf(options: InputOptions): KeyCheck | null {
+  const { keyDelimiter, delimiter, isWhole, isLiteral, encoders } = options
+  if (keyDelimiter === null || delimiter !== null || isWhole || isLiteral) return null
+  const isText = isUtf8(keyDelimiter) && keyDelimiter.every((byte) => byte >= 0x20 || byte === 0x09)
+  return isText ? new KeyCheck(keyDelimiter, encoders.key !== null) : null
+}
+
+async function* csvArrivals(
+  chunks: AsyncIterable<Buffer>,
+  options: InputOptions,
+  place: Place,
+): AsyncGenerator<Arrival> {
+  const { keyField, encoders, emptyIsNull } = options
+  const { CsvReader } = await import('./csv-reader.ts')
+  const reader = new CsvReader(place, { keyField, typeOfField: encoders.value?.typeOfField })
+  const arrivalOf =
+    (chunk: Buffer | null): Arrival =>
+    (records) => {
+      for (const row of reader.read(chunk)) {
+        if (row.key === '' && !emptyIsNull && options.key === null)
+          throw new InputError(
+            `its key, the column '${keyField}', is empty. Allow that with --null or --key`,
+          )
+        const key = row.key ? Buffer.from(row.key) : null
+        records.push(finish({ key, value: Buffer.from(row.json), headers: [] }, options))
+      }
+    }
+  for await (const chunk of toUtf8(chunks)) yield arrivalOf(chunk)
+  yield arrivalOf(null)
 }
 
 async function* jsonArrivals(
@@ -135,12 +163,16 @@ async function* jsonArrivals(
 }
 
 /** Whole files and records with a custom delimiter keep every byte. Lines are decoded as text. */
-function piecesOf(chunks: AsyncIterable<Buffer>, options: InputOptions): AsyncGenerator<Buffer[]> {
-  const { isWhole, delimiter } = options
-  const warn = skipsBlanks(options) ? () => {} : options.warn
+function piecesOf(
+  chunks: AsyncIterable<Buffer>,
+  options: InputOptions,
+  keys: KeyCheck | null,
+): AsyncGenerator<Buffer[]> {
+  const { isWhole, delimiter, warn, isLiteral } = options
   if (isWhole) return wholeOf(chunks)
   if (delimiter !== null) return splitAt(chunks, delimiter)
-  return linesOf(toUtf8(chunks, options.keyDelimiter?.includes(0)), warn)
+  const text = toUtf8(chunks, options.keyDelimiter?.includes(0))
+  return linesOf(keys?.watch(text) ?? text, warn, isLiteral)
 }
 
 async function* wholeOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]> {
@@ -159,7 +191,11 @@ function isSkipped(piece: Buffer, options: InputOptions): boolean {
 }
 
 /** Returns null for a blank piece of input that is JSON or gets encoded. Throws InputError. */
-export function toRecord(piece: Buffer, options: InputOptions): ProducedRecord | null {
+export function toRecord(
+  piece: Buffer,
+  options: InputOptions,
+  keys: KeyCheck | null = null,
+): ProducedRecord | null {
   if (options.form !== 'text') {
     const text = decodeText(piece)
     if (text.trim() === '') return null
@@ -168,6 +204,9 @@ export function toRecord(piece: Buffer, options: InputOptions): ProducedRecord |
   if (isSkipped(piece, options)) return null
   const { keyDelimiter, emptyIsNull } = options
   const at = keyDelimiter === null ? -1 : piece.indexOf(keyDelimiter)
+  keys?.check(piece, at)
+  if (at < 0 && keyDelimiter !== null && options.key === null && !options.isLiteral)
+    throw missingDelimiterError(piece, keyDelimiter)
   const key = at < 0 ? null : piece.subarray(0, at)
   const value = at < 0 ? piece : piece.subarray(at + (keyDelimiter?.length ?? 0))
   const record = {

@@ -69,13 +69,13 @@ describe('linesOf', () => {
     'one\r\n\r\nthree\r\n',
     'one\r\n\r\nthree',
     'one\r\r\n\nthree\r',
-  ])('strips the line ends: %j', async (text) => {
+    'one\n\nthree\n\n',
+    'one\r\n\r\nthree\r\n\r\n\r\n',
+  ])('strips the line ends, and blank lines at the end: %j', async (text) => {
     expect(await read(text)).toEqual({ lines: ['one', '', 'three'], warnings: [] })
   })
 
-  it('warns of a blank line and of bare carriage returns', async () => {
-    const blank = await read('one\r\n\r\n')
-    expect(blank).toEqual({ lines: ['one', ''], warnings: [expect.stringContaining('is blank')] })
+  it('warns of bare carriage returns, and keeps an only line that is blank', async () => {
     const mac = await read('one\rtwo\r')
     expect(mac).toEqual({ lines: ['one\rtwo'], warnings: [expect.stringContaining("-D '\\r'")] })
     expect(await read('\n')).toEqual({ lines: [''], warnings: [] })

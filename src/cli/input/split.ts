@@ -40,18 +40,21 @@ export async function* splitAt(
 
 const NEWLINE = Buffer.from('\n')
 const CARRIAGE_RETURN = 13
+const BLANKS_AT_ONCE = 10_000
 
 /**
  * Splits text into lines. Removes the newlines, and carriage returns before a newline or at the end
  * of the text.
  *
  * @param warn called for lines that may not be what the user meant
+ * @param keepsBlankEnd otherwise blank lines wait for one that is not, unless they are the first line
  */
 export async function* linesOf(
   chunks: AsyncIterable<Buffer>,
   warn: (message: string) => void,
+  keepsBlankEnd = false,
 ): AsyncGenerator<Buffer[]> {
-  let count = 0
+  let [count, heldCount] = [0, 0]
   let last: Buffer = EMPTY
   for await (const lines of splitAt(chunks, NEWLINE)) {
     for (let index = 0; index < lines.length; index++) {
@@ -61,10 +64,17 @@ export async function* linesOf(
         lines[index] = last
       }
     }
+    const textEnd = keepsBlankEnd
+      ? lines.length
+      : lines.findLastIndex(({ length }) => length > 0) + 1
+    const end = count === 0 ? Math.max(1, textEnd) : textEnd
     count += lines.length
+    for (let left = end > 0 ? heldCount : 0; left > 0; left -= BLANKS_AT_ONCE)
+      yield Array.from({ length: Math.min(left, BLANKS_AT_ONCE) }, () => EMPTY)
+    heldCount = (end > 0 ? 0 : heldCount) + lines.length - end
+    lines.length = end
     yield lines
   }
-  if (count > 1 && last.length === 0) warn('the last line is blank: it became an empty record')
   if (count === 1 && last.includes(CARRIAGE_RETURN)) {
     warn("the text has carriage returns but one line: -D '\\r' makes a record of each part")
   }

@@ -5,7 +5,7 @@ import { encodeNumber, isJson, NUMBER_FORMATS, writeFrame } from '../../client/d
 import type { Codec, NumberFormat, Part, Schema } from '../../client/decoding/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { SchemaRegistry } from '../../client/registry/index.ts'
-import { countArgument, note } from '../command-kit.ts'
+import { countArgument } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import type { Encoder, Encoders } from '../input/encode.ts'
 import type { ChosenCluster } from '../profile.ts'
@@ -97,17 +97,12 @@ async function encoderOf(
 
 /** @param id of the frame. Without one, the data is written plain. */
 function schemaEncoder(part: Part, codec: Codec, id: number | undefined): Encoder {
-  let hasWarned = false
-  const warnOnce = (warning: string): void => {
-    if (!hasWarned) note(warning)
-    hasWarned = true
-  }
   const encode: Encoder = (json) => {
     if (!isJson(json)) throw new Error(`found ${JSON.stringify(json.slice(0, 40))}, wanted JSON`)
-    const bytes = codec.encode(json, id !== undefined, warnOnce)
+    const bytes = codec.encode(json, id !== undefined)
     return id === undefined ? bytes : writeFrame(id, bytes)
   }
-  if (part === 'value') return encode
+  if (part === 'value') return Object.assign(encode, { typeOfField: codec.typeOfField })
   // A key that is a string comes without quotes from `--key`, `--key-delimiter` and `--key-field`.
   return (text) => {
     if (!isJson(text) && !/^\s*[{["]/.test(text)) return encode(JSON.stringify(text))

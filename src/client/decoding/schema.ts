@@ -23,11 +23,16 @@ export interface Codec {
   /** Only Avro has it. A search reads unions by it. */
   readonly avroType?: AvroType
   decode(bytes: Uint8Array, isFramed: boolean): string
-  encode(json: string, isFramed: boolean, onAmbiguous?: OnAmbiguous): Uint8Array
+  encode(json: string, isFramed: boolean): Uint8Array
+  /** For input that has only text, such as CSV. Undefined if the record has no such field. */
+  readonly typeOfField?: (name: string) => FieldType | undefined
 }
 
-/** Gets a warning about a value that could also have been read in another way. */
-export type OnAmbiguous = (warning: string) => void
+export interface FieldType {
+  /** `formatted` is a string that cannot be empty, such as a date. `json` is a nested value. */
+  readonly kind: 'text' | 'formatted' | 'integer' | 'number' | 'boolean' | 'json'
+  readonly isNullable: boolean
+}
 
 export const SCHEMA_NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON' } as const
 

@@ -2,9 +2,10 @@
  * The files of `kafka-consumer-groups --reset-offsets --export` and `--from-file`. A line is
  * `topic,partition,offset` or `group,topic,partition,offset`
  * (org.apache.kafka.tools.consumer.group.CsvUtils), quoted as in RFC 4180. They are also read as a
- * spreadsheet saves them: with another separator, a header, empty cells and formatted numbers. Pure.
+ * spreadsheet saves them: with another separator, a header, empty cells and formatted numbers.
  */
 import { INT32_MAX, partitionName } from '../../base/index.ts'
+import { SEPARATORS, splitCsv } from '../csv/index.ts'
 import { ArgumentError } from '../errors.ts'
 import type { Place } from './commands.ts'
 
@@ -24,7 +25,6 @@ interface Row {
  * apostrophes of its own gets one too, so that the reader can always remove exactly one.
  */
 const FORMULA = /^'*[=+\-@\t\r]/
-const SEPARATORS = [',', ';', '\t', '|']
 /** The titles that a header may give to the group, the topic, the partition and the offset. */
 const TITLES = [
   /^(consumer)?group(id|name)?$/,
@@ -118,29 +118,18 @@ function separatorOf(text: string): string {
 
 /** Leaves out empty rows, empty cells at a row's end, comments and Excel's `sep=` line. */
 function rowsOf(text: string, separator: string): Row[] {
-  const quoted = ' *"([^"]*(?:""[^"]*)*)" *'
-  const field = new RegExp(`(?:${quoted}|([^"${separator}\r\n]*))([${separator}]|\r\n?|\n|$)`, 'y')
   // A group may be named `#1`: such a line has four fields.
   const ofGroup = `\\S(?:[^${separator}\r\n]*[${separator}]){3}`
-  const remark = new RegExp(`(?:#(?!${ofGroup}).*|sep=.)(?:\r\n?|\n|$)`, 'y')
-  const rows: Row[] = []
-  for (let number = 1, start = 0; start < text.length;) {
-    field.lastIndex = remark.lastIndex = start
-    const fields: string[] = []
-    const isRemark = remark.test(text)
-    for (let goesOn = !isRemark; goesOn;) {
-      const match = field.exec(text) ?? refuse(number, 'a quote is misplaced, or not closed')
-      fields.push(match[1]?.replaceAll('""', '"') ?? match[2] ?? '')
-      goesOn = match[3] === separator
-    }
+  const remarks = new RegExp(`^(?:#(?!${ofGroup}).*|sep=.)$`, 'gm')
+  const bytes = Buffer.from(text.replace(remarks, ''))
+  const { rows, endLine, fault } = splitCsv(bytes, separator, { trims: 'both' })
+  if (fault !== null) refuse(endLine, 'a quote is misplaced, or not closed')
+  return rows.flatMap(({ line: number, cells }) => {
+    const fields = cells.map(String)
     const width = fields.findLastIndex((it) => it.trim() !== '') + 1
     // A row without its offset keeps that cell, so that the refusal names it.
-    if (width > 0) rows.push({ number, fields: fields.slice(0, Math.max(width, 3)) })
-    const end = (isRemark ? remark : field).lastIndex
-    number += text.slice(start, end).match(/\r\n?|\n/g)?.length ?? 0
-    start = end
-  }
-  return rows
+    return width === 0 ? [] : { number, fields: fields.slice(0, Math.max(width, 3)) }
+  })
 }
 
 /** With a header, returns the rows below it, with just the columns that it names, in Kafka's order. */

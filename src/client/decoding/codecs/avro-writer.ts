@@ -3,7 +3,6 @@ import { isNamed, labelOf } from '../../../formats/avro/index.ts'
 import type { AvroType, Branch, RecordType } from '../../../formats/avro/index.ts'
 import { isJsonArray, isJsonObject, JsonNumber } from '../../../formats/index.ts'
 import type { Json, JsonObject } from '../../../formats/index.ts'
-import type { OnAmbiguous } from '../schema.ts'
 import { parseDecimal } from '../values.ts'
 import { AvroOutput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'
@@ -11,24 +10,18 @@ import type { Logical } from './avro-logical.ts'
 import { cannotHold, floatOf, integerOf, MisfitError, textOf } from './input.ts'
 
 /** Throws {@link MisfitError}. */
-export function writeAvro(type: AvroType, given: Json, onAmbiguous?: OnAmbiguous): Uint8Array {
+export function writeAvro(type: AvroType, given: Json): Uint8Array {
   const output = new AvroOutput()
-  new Writer(output, false, onAmbiguous).write(
-    type,
-    given,
-    isNamed(type) ? type.name.full : 'the value',
-  )
+  new Writer(output, false).write(type, given, isNamed(type) ? type.name.full : 'the value')
   return output.finish()
 }
 
 class Writer {
   readonly #output: AvroOutput
   readonly #isDefault: boolean
-  readonly #onAmbiguous: OnAmbiguous | undefined
 
   /** @param isDefault the JSON is a field's default, which knows no logical type and names no branch */
-  constructor(output: AvroOutput, isDefault: boolean, onAmbiguous?: OnAmbiguous) {
-    this.#onAmbiguous = onAmbiguous
+  constructor(output: AvroOutput, isDefault: boolean) {
     this.#output = output
     this.#isDefault = isDefault
   }
@@ -104,9 +97,7 @@ class Writer {
     const other = logical && decimalInBytes(type, logical, given)
     if (other !== null) {
       const advice = `Avro's own JSON means ${other} by it. Write decimals as numbers, without quotes`
-      // Programs write no decimal with a leading zero.
-      if (bytes === null || /^-?0\d/.test(text ?? '')) throw cannotHold(path, given, advice)
-      this.#onAmbiguous?.(`${path} gets the number ${text} for "${text}", but ${advice}`)
+      throw cannotHold(path, given, advice)
     }
     if (!(bytes instanceof Uint8Array)) return false
     if (type.kind !== 'fixed') this.#output.bytes(bytes)

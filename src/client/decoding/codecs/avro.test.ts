@@ -92,14 +92,13 @@ it.each([
 })
 
 it.each([MONEY, fixed(2, MONEY)])(
-  "no decimal in Avro's own JSON becomes another in silence (%#)",
+  "no decimal in Avro's own JSON becomes another (%#)",
   (schema) => {
     const codec = codecOf(schema)
     const outcomeOf = (text: string): string => {
-      let warning = ''
       try {
-        codec.encode(JSON.stringify(text), true, (it) => (warning = it))
-        return warning
+        codec.encode(JSON.stringify(text), true)
+        return ''
       } catch (error) {
         return (error as Error).message
       }
@@ -110,7 +109,7 @@ it.each([MONEY, fixed(2, MONEY)])(
       expect(outcomeOf(text)).toContain(`means ${(unscaled / 100).toFixed(2)} by it`)
     }
     expect(outcomeOf('09')).toContain('cannot hold "09"')
-    expect(outcomeOf('12')).toContain('gets the number 12')
+    expect(outcomeOf('12')).toContain('cannot hold "12"')
     expect(outcomeOf('123.45')).toBe('')
   },
 )

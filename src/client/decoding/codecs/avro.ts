@@ -1,7 +1,9 @@
 /** Avro. The JSON is Avro's own JSON encoding, where a union names its branch, except for logical types. */
 import { parseAvro } from '../../../formats/avro/index.ts'
+import type { Branch } from '../../../formats/avro/index.ts'
 import { readJson } from '../../../formats/index.ts'
-import type { Codec, Schema } from '../schema.ts'
+import type { Codec, FieldType, Schema } from '../schema.ts'
+import { logicalOf } from './avro-logical.ts'
 import { readAsJson } from './avro-reader.ts'
 import { writeAvro } from './avro-writer.ts'
 
@@ -10,7 +12,26 @@ export function avroCodec({ text, references }: Schema): Codec {
   return {
     avroType: root,
     decode: (bytes) => readAsJson(root, bytes),
-    encode: (json, _, onAmbiguous) =>
-      writeAvro(root, readJson(json, { isRecord: true }), onAmbiguous),
+    encode: (json) => writeAvro(root, readJson(json, { isRecord: true })),
+    typeOfField(name) {
+      const type = root.kind === 'record' ? root.fields.get(name)?.type : undefined
+      if (type === undefined) return undefined
+      const branches = type.kind === 'union' ? type.branches : [type]
+      const [only, ...others] = branches.filter(({ kind }) => kind !== 'null')
+      const kind = only === undefined || others.length > 0 ? 'json' : kindOf(only)
+      return { kind, isNullable: branches.some((it) => it.kind === 'null') }
+    },
   }
+}
+
+function kindOf(type: Branch): FieldType['kind'] {
+  const { kind, properties } = type
+  if (logicalOf(type) !== null) {
+    const name = properties.get('logicalType')
+    return name === 'decimal' || name === 'big-decimal' ? 'number' : 'formatted'
+  }
+  if (kind === 'int' || kind === 'long') return 'integer'
+  if (kind === 'float' || kind === 'double') return 'number'
+  if (kind === 'string' || kind === 'bytes' || kind === 'fixed') return 'text'
+  return kind === 'boolean' ? kind : kind === 'enum' ? 'formatted' : 'json'
 }

@@ -3,8 +3,8 @@
  * time limit, so only the command line and the page's web worker may import this folder, never a
  * node: `tools/layers.ts` checks that. Each format loads when it is first needed.
  */
-import { isJson } from '../bytes.ts'
 import type { Codec, Schema } from '../schema.ts'
+import { jsonCodec } from './json.ts'
 
 /**
  * Rejects if the schema is not valid.
@@ -13,19 +13,6 @@ import type { Codec, Schema } from '../schema.ts'
  */
 export async function compile(schema: Schema, isProtoJson = false): Promise<Codec> {
   if (schema.type === 'AVRO') return (await import('./avro.ts')).avroCodec(schema)
-  if (schema.type === 'JSON') return JSON_CODEC
+  if (schema.type === 'JSON') return jsonCodec(schema)
   return (await import('./protobuf.ts')).protobufCodec(schema, isProtoJson)
-}
-
-/** With a JSON Schema, the payload is the JSON itself. Only its syntax is checked. */
-const JSON_CODEC: Codec = {
-  decode(bytes) {
-    const json = new TextDecoder().decode(bytes)
-    if (isJson(json)) return json
-    throw new Error('the text is not JSON')
-  },
-  encode(json) {
-    if (isJson(json)) return new TextEncoder().encode(json)
-    throw new Error('the text is not JSON')
-  },
 }

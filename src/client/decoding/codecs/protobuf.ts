@@ -4,8 +4,10 @@ import { readJson } from '../../../formats/index.ts'
 import { isMapEntry, parseProtobuf } from '../../../formats/protobuf/index.ts'
 import type { File, Loaded, Message, Scope } from '../../../formats/protobuf/index.ts'
 import { OutputLimit } from '../output-limit.ts'
-import type { Codec, Schema } from '../schema.ts'
+import type { Codec, FieldType, Schema } from '../schema.ts'
+import { isWrapper } from './protobuf-known.ts'
 import { Layouts } from './protobuf-layouts.ts'
+import type { Member } from './protobuf-layouts.ts'
 import { Printer } from './protobuf-printer.ts'
 import { readMessage } from './protobuf-reader.ts'
 import type { Decoded } from './protobuf-reader.ts'
@@ -31,7 +33,25 @@ export function protobufCodec({ text, references, message }: Schema, isProtoJson
       const bytes = writeMessage(layouts, layout, given, isProtoJson ? 'protoJson' : 'either')
       return isFramed ? writeIndexes(chosen).raw(bytes).finish() : bytes
     },
+    typeOfField(name) {
+      const { byName, byJsonName } = layouts.of(messageAt(file, chosen))
+      const member = byName.get(name) ?? byJsonName.get(name)
+      return member && { kind: kindOf(layouts, member), isNullable: member.hasPresence }
+    },
   }
+}
+
+function kindOf(layouts: Layouts, member: Member): FieldType['kind'] {
+  const { scalar, message, enumType, isRepeated } = member
+  if (isRepeated) return 'json'
+  if (message !== undefined) {
+    const { fullName, members } = layouts.of(message)
+    return isWrapper(fullName) && members[0] ? kindOf(layouts, members[0]) : 'json'
+  }
+  if (enumType !== undefined) return 'formatted'
+  if (scalar === 'string' || scalar === 'bytes') return 'text'
+  if (scalar === 'float' || scalar === 'double') return 'number'
+  return scalar === 'bool' ? 'boolean' : 'integer'
 }
 
 /** For Confluent's serializers, a file that only passes another on stands for that one. */
