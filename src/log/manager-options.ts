@@ -89,7 +89,7 @@ export interface LogManagerOptions {
    * which one fsync covers small appends to many partitions. 0 (default) disables it.
    */
   readonly journalBytes?: number
-  /** A log with more unflushed bytes than this bypasses the journal. Default 64 KiB. */
+  /** A log with more unflushed bytes than this bypasses the journal. By default the device's speed decides. */
   readonly journalEntryBytesMax?: number
   /**
    * Fsync the journal synchronously, blocking the event loop. Needs `synchronousWrites`. Default

@@ -12,6 +12,8 @@
  */
 import { Semaphore } from '../../base/index.ts'
 import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
+import { FsyncSize } from './fsync-size.ts'
+import type { UnsyncedAppends } from './fsync-size.ts'
 import { WaitTracker } from './waits.ts'
 
 /** An `inPlace` fsync ({@link SyncKind}) marks the device busy only after running this long. */
@@ -52,6 +54,7 @@ export class StorageDevice {
    */
   readonly bulkReadPermits = new Semaphore(3)
   readonly waits: WaitTracker
+  readonly fsyncSize = new FsyncSize()
   readonly #syncPermits = new Semaphore(4)
   readonly #clock: Clock
   /** Oldest first. */
@@ -87,13 +90,16 @@ export class StorageDevice {
 
   /**
    * Runs an fsync or fdatasync. Every fsync in the log dir must pass through here, or call
-   * `beginSync`.
+   * `beginSync`. {@link fsyncSize} learns from those that name their `appends`.
    */
-  sync(call: () => Promise<void>): Promise<void> {
+  sync(call: () => Promise<void>, appends?: UnsyncedAppends): Promise<void> {
     return this.#syncPermits.run(async () => {
+      const startedMs = this.#clock.monotonicMs()
       const endSync = this.beginSync('full')
       try {
         await call()
+        if (appends !== undefined)
+          this.fsyncSize.record(appends, this.#clock.monotonicMs() - startedMs)
       } finally {
         endSync()
       }

@@ -4,6 +4,7 @@ import type { DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import type { FileChange, DirWriter } from './dir-writer.ts'
 import type { CachedFile } from './file-cache.ts'
+import type { UnsyncedAppends } from './fsync-size.ts'
 import { QueuedTail } from './tail.ts'
 
 const NO_BYTES = Buffer.alloc(0)
@@ -208,7 +209,7 @@ export class LogFile {
   }
 
   /** Makes all earlier changes durable (fdatasync). */
-  async sync(): Promise<void> {
+  async sync(appends?: UnsyncedAppends): Promise<void> {
     const { queue, device } = this.#writer
     if (!queue.isEmpty) await queue.drained()
     // The file is opened only when the fsync begins, so that thousands of waiting fsyncs hold no
@@ -216,7 +217,7 @@ export class LogFile {
     await device.sync(() => {
       this.#checkOpen()
       return this.#withPinnedFile((file) => file.sync())
-    })
+    }, appends)
   }
 
   /**

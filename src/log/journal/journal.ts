@@ -28,6 +28,7 @@
  */
 import { assert, present, randomUuid, Semaphore } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
+import { FSYNC_BYTES_MIN } from '../disk/fsync-size.ts'
 import type { LogError } from '../errors.ts'
 import { syncSegments } from '../flush/log-flush.ts'
 import type { CommitJournal, LogDirContext, LogState } from '../log-state.ts'
@@ -41,12 +42,12 @@ import { initialRingBytes, GROWTH_FACTOR, JournalResize } from './resize.ts'
 import { JournaledSegments } from './journaled-segments.ts'
 
 /**
- * A log with more unflushed bytes than this bypasses the journal. Each log of a round costs the
- * device either an fsync of its own or a second copy of its bytes, and the two are equal at about
- * 100 KB. The limit is lower because small commits wait behind large frames: at 128 KiB, logs with
- * 80 KB in a round gained less than a tenth on a local disk, and a neighbour's p99 rose by a third.
+ * A log bypasses the journal if its unflushed bytes exceed this share of the device's fsync size
+ * (../disk/fsync-size.ts): 64 KiB on a slow device, and up to 512 KiB on a fast one. Each log of a
+ * round costs the device either an fsync of its own or a second copy of its bytes, and small
+ * commits wait behind large frames.
  */
-const ENTRY_BYTES_MAX = 64 * 1024
+const ENTRIES_PER_FSYNC = 8
 /** The journal file is created lazily, after this many commits have fsynced their segments. */
 const COMMITS_BEFORE_CREATION = 8
 /** Creating a journal needs this many times its size in free space. */
@@ -57,11 +58,6 @@ const FREE_SPACE_FACTOR_MIN = 4
  * is resized. One such fsync delays the commits as much as ten frame writes do.
  */
 const FRAMES_PER_SEGMENT_FSYNC_MIN = 200
-/**
- * A segment with this many unsynced bytes is fsynced before the ring needs the space. Frames wait
- * behind all that an fsync writes, and half of a large ring takes a cloud's volume 250 ms.
- */
-const WRITE_BACK_BYTES = 512 * 1024
 /** How often the journal looks whether it has come to rest after two frames that overlapped. */
 const REST_CHECK_MS = 50
 
@@ -76,7 +72,7 @@ export class Journal implements CommitJournal {
   onCanCommit = (): void => {}
   readonly #logDir: LogDirContext
   readonly #usesBlockingFlush: boolean
-  readonly #entryBytesMax: number
+  readonly #fixedEntryBytesMax: number | undefined
   readonly #ringBytesMax: number
   readonly #segments = new JournaledSegments()
   /** For each partition name, the logical position of the last frame that holds its bytes. */
@@ -129,7 +125,7 @@ export class Journal implements CommitJournal {
   ) {
     this.#logDir = logDir
     this.#usesBlockingFlush = options.blockingFlush ?? false
-    this.#entryBytesMax = options.journalEntryBytesMax ?? ENTRY_BYTES_MAX
+    this.#fixedEntryBytesMax = options.journalEntryBytesMax
     this.#ringBytesMax = Math.ceil(sizeBytesMax / PAGE_BYTES) * PAGE_BYTES
     this.#ringBytes = initialRingBytes(this.#ringBytesMax)
   }
@@ -273,6 +269,17 @@ export class Journal implements CommitJournal {
     this.#file = null
   }
 
+  get #fsyncBytes(): number {
+    return this.#logDir.writer.device.fsyncSize.bytes
+  }
+
+  get #entryBytesMax(): number {
+    if (this.#fixedEntryBytesMax !== undefined) return this.#fixedEntryBytesMax
+    // Larger entries would fill a small ring before its space is reclaimed.
+    const ringShareBytes = Math.max(FSYNC_BYTES_MIN, this.#ringBytes / 2)
+    return Math.min(this.#fsyncBytes, ringShareBytes) / ENTRIES_PER_FSYNC
+  }
+
   #mayHaveEntriesOf(name: string): boolean {
     return (
       (this.#lastFrameByPartition.get(name) ?? -1) >= (this.#file?.ring.replayStart ?? Infinity)
@@ -392,10 +399,14 @@ export class Journal implements CommitJournal {
     })
   }
 
-  /** Fsyncs the segment with the most unsynced bytes, if they are many. One such fsync runs at a time. */
+  /**
+   * Fsyncs the segment with the most unsynced bytes before the ring needs the space, once they reach
+   * the device's fsync size. One such fsync runs at a time. Frames wait behind all that an fsync writes,
+   * and half of a large ring takes a cloud's volume 250 ms.
+   */
   #writeBackLargest(logs: FrameBuilder['logs']): void {
     let largest: Segment | null = null
-    let largestBytes = WRITE_BACK_BYTES
+    let largestBytes = this.#fsyncBytes
     for (const { segment, positionEnd } of logs) {
       const unsyncedBytes = positionEnd - segment.durability.syncedBytes
       if (unsyncedBytes < largestBytes) continue

@@ -11,19 +11,23 @@ const MIB = 1024 * 1024
 const JOURNAL_BYTES = 6 * MIB
 const SEGMENT = new RegExp(`${FIRST_SEGMENT}.log`)
 
-/** A log whose journal has just begun to grow to its full size. */
-async function growing(seed = 1) {
-  const lives = new Lives(seed, { segmentBytes: 64 * MIB })
-  lives.managerOptions = { journalBytes: JOURNAL_BYTES }
+/** On top of the simulated disk's own 0.1 to 3 ms. */
+const SLOW_SYNC_MS = 7
+
+/** A log on a slow disk, whose journal has just begun to grow to its full size. */
+async function growing(seed = 1, journalBytes = JOURNAL_BYTES) {
+  const lives = new Lives(seed, { segmentBytes: 128 * MIB })
+  lives.managerOptions = { journalBytes }
   const log = await lives.open()
   const { volume } = lives.machine
+  volume.extraSyncMs = SLOW_SYNC_MS
   const isGrowing = (): boolean => volume.has(resizeTempFilePath('/d/log'))
   const unsyncedBytes = (): number => {
     const { sizeBytes, durability } = activeSegment(log.state)
     return sizeBytes - durability.syncedBytes
   }
-  const commit = (): Promise<unknown> => {
-    log.append(batch({ valueBytes: 60_000 }), EPOCH)
+  const commit = (valueBytes = 60_000): Promise<unknown> => {
+    log.append(batch({ valueBytes }), EPOCH)
     return lives.world.settle(log.flush())
   }
   for (let count = 0; count < 100 && !isGrowing(); count++) await commit()
@@ -31,14 +35,14 @@ async function growing(seed = 1) {
   return { lives, log, volume, commit, isGrowing, unsyncedBytes }
 }
 
-async function grown(seed = 1) {
-  const scene = await growing(seed)
+async function grown(seed = 1, journalBytes = JOURNAL_BYTES) {
+  const scene = await growing(seed, journalBytes)
   await scene.lives.rest()
-  expect(scene.volume.durableBytes(journalPath('/d/log'))?.length).toBeGreaterThan(JOURNAL_BYTES)
+  expect(scene.volume.durableBytes(journalPath('/d/log'))?.length).toBeGreaterThan(journalBytes)
   return scene
 }
 
-test('a busy segment is fsynced after about each half MiB, long before the ring is half full', async () => {
+test('on a slow disk, a busy segment is fsynced after about each half MiB, long before the ring is half full', async () => {
   const { commit, unsyncedBytes } = await grown()
   let mostBytes = 0
   for (let count = 0; count < 60; count++) {
@@ -47,6 +51,51 @@ test('a busy segment is fsynced after about each half MiB, long before the ring 
   }
   expect(Math.floor(mostBytes / (MIB / 2))).toBe(1)
 })
+
+test('the journal takes larger commits, and fsyncs their segment later, only while the disk is fast', async () => {
+  const { log, volume, commit, unsyncedBytes } = await grown(1, 16 * MIB)
+  const journal = log.state.env.journal as Journal
+  /** Of 40 commits, after those from which the journal learns. */
+  const observe = async (extraSyncMs: number, learningCount: number) => {
+    volume.extraSyncMs = extraSyncMs
+    for (let count = 0; count < learningCount; count++) await commit(120_000)
+    const { commits } = journal.stats
+    let mostBytes = 0
+    for (let count = 0; count < 40; count++) {
+      await commit(120_000)
+      mostBytes = Math.max(mostBytes, unsyncedBytes())
+    }
+    return { journaled: journal.stats.commits - commits, unsyncedMib: Math.floor(mostBytes / MIB) }
+  }
+  const slow = { journaled: 0, unsyncedMib: 0 }
+  expect(await observe(SLOW_SYNC_MS, 0)).toEqual(slow)
+  expect(await observe(0, 300)).toEqual({ journaled: 40, unsyncedMib: 4 })
+  expect(await observe(40, 80)).toEqual(slow)
+})
+
+test('a small ring takes no larger commits on a fast disk', async () => {
+  const lives = new Lives(1, { segmentBytes: 64 * MIB })
+  lives.managerOptions = { journalBytes: MIB }
+  const log = await lives.open()
+  for (let count = 0; count < 30; count++) {
+    log.append(batch({ valueBytes: 100_000 }), EPOCH)
+    await lives.world.settle(log.flush())
+  }
+  expect(log.state.env.writer.device.fsyncSize.bytes).toBeGreaterThanOrEqual(MIB)
+  expect((log.state.env.journal as Journal).stats).toMatchObject({ sizeBytes: MIB / 4, commits: 0 })
+})
+
+test.each(seeds(1, 4, 100))(
+  'the large commits of a fast disk survive a power cut (seed %i)',
+  async (seed) => {
+    const { lives, log, volume, commit, unsyncedBytes } = await grown(seed)
+    volume.extraSyncMs = 0
+    for (let count = 0; count < 100 && unsyncedBytes() < MIB; count++) await commit(100_000)
+    expect(unsyncedBytes()).toBeGreaterThanOrEqual(MIB)
+    const { logEnd } = log
+    expect((await lives.reopenAfter('powerCut')).logEnd).toBe(logEnd)
+  },
+)
 
 test.each(seeds(1, 4, 100))(
   'commits go on during that fsync, and survive a power cut before or after its end (seed %i)',

@@ -65,7 +65,11 @@ export class SegmentDurability {
   async #sync(): Promise<void> {
     const { log, sizeBytes } = this.#segment
     const truncationCountBefore = this.#truncationCount
-    await log.sync()
+    const { syncedBytes, journaledBytes } = this
+    await log.sync({
+      sizeBytes: sizeBytes - syncedBytes,
+      isJournaled: journaledBytes > syncedBytes,
+    })
     // If the file was truncated during the fsync, positions below `sizeBytes` may now hold new,
     // unsynced bytes.
     if (this.#truncationCount !== truncationCountBefore) return
