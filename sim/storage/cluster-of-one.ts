@@ -9,6 +9,9 @@ import type { Machine, SimProcess, World } from '../index.ts'
 import { Violation } from '../violation.ts'
 import type { Profile } from './profile.ts'
 
+/** On a slow disk, larger commits bypass the journal. */
+const SLOW_ENTRY_BYTES_MAX = 64 * 1024
+
 /** The node under test, on its own machine. It does not restart by itself. */
 export class ClusterOfOne {
   readonly machine: Machine
@@ -17,7 +20,7 @@ export class ClusterOfOne {
   #process: SimProcess | null = null
   #node: RunningNode | null = null
   starts = 0
-  /** How often the node has logged each event of a move, or found a torn frame before a whole one. */
+  /** How often the node has logged each event of a move, and what its starts have found in the journal. */
   readonly counts: Record<string, number> = {}
   /** Called when the node reports a fatal error. */
   onGiveUp: (error: Error) => void = () => {}
@@ -45,7 +48,7 @@ export class ClusterOfOne {
   start(): Promise<Error | null> {
     this.starts += 1
     if (!this.machine.isOn) this.machine.powerOn()
-    this.#countTornFrames()
+    this.#countJournalFinds()
     return new Promise((resolve) => {
       const process = this.machine.start('highwater', async (started) => {
         const io = { ...started.io, openJobPool: simJobPools(started) }
@@ -107,18 +110,23 @@ export class ClusterOfOne {
     this.#node = null
   }
 
-  #countTornFrames(): void {
+  #countJournalFinds(): void {
     const { volume } = this.machine
     for (const dir of this.logDirs) {
       const path = `${dir}/${JOURNAL_FILE}`
       if (!volume.has(path)) continue
       const { frames } = readJournal(volume.durableBytes(path))
       const last = frames.at(-1)
-      if (!last?.overlapsPrevious || frames.at(-2)?.logicalPosition === last.previousPosition)
-        continue
-      const what = 'torn frames before whole ones'
-      this.counts[what] = (this.counts[what] ?? 0) + 1
+      if (last?.overlapsPrevious && frames.at(-2)?.logicalPosition !== last.previousPosition)
+        this.#count('torn frames before whole ones')
+      const entries = frames.flatMap((frame) => frame.entries)
+      if (entries.some((it) => it.kind === 'data' && it.bytes.length > SLOW_ENTRY_BYTES_MAX))
+        this.#count('journals with the entries of a fast disk')
     }
+  }
+
+  #count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1
   }
 
   #counting(telemetry: Telemetry): Telemetry {
@@ -127,8 +135,7 @@ export class ClusterOfOne {
       log: (level, event, message, fields) => {
         if (event.startsWith('log.move.')) {
           const byStart = message.includes('startup has completed') ? ' by a start' : ''
-          const what = `moves ${event.slice('log.move.'.length)}${byStart}`
-          this.counts[what] = (this.counts[what] ?? 0) + 1
+          this.#count(`moves ${event.slice('log.move.'.length)}${byStart}`)
         }
         if (event === 'log.journal.damaged' || event === 'log.journal.gap')
           this.machine.world.fail(new Violation('false alarm', `${event}: ${message}`))

@@ -33,7 +33,7 @@ export function withMoves(profile: Profile): Profile {
   if (!prng.chance(0.4)) return profile
   const properties = new Map(profile.properties).set('log.dirs', LOG_DIRS.join(','))
   if (prng.chance(0.5)) {
-    const rate = prng.pick([50_000, 500_000])
+    const rate = prng.pick([50_000, 500_000]) * (profile.hasLargeCommits ? 100 : 1)
     properties.set('replica.alter.log.dirs.io.max.bytes.per.second', String(rate))
   }
   return { ...profile, logDirs: LOG_DIRS, properties, moveGapMs: prng.pick([20, 80, 300]) }

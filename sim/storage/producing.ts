@@ -28,15 +28,33 @@ export function sampleBatch(
   sender: Sender | null,
   baseSequence: number,
 ): SentBatch {
+  const id = shadow.newBatchId()
   return {
-    id: shadow.newBatchId(),
-    count: prng.pick([1, 1, 2, 5, 20]),
-    valueBytes: prng.pick([30, 100, 100, 1_000]),
-    codec: prng.pick(CODECS),
+    id,
+    ...(shadow.hasLargeCommits ? largeContent(prng, id) : smallContent(prng)),
     timestampMs,
     sender,
     baseSequence,
   }
+}
+
+type Content = Pick<SentBatch, 'count' | 'valueBytes' | 'codec'>
+
+function smallContent(prng: Prng): Content {
+  return {
+    count: prng.pick([1, 1, 2, 5, 20]),
+    valueBytes: prng.pick([30, 100, 100, 1_000]),
+    codec: prng.pick(CODECS),
+  }
+}
+
+/**
+ * In turns, 30 batches lie on both sides of the journal's limit for an entry, and 30 fit it on any
+ * disk. Only a row of those gathers unsynced bytes on a slow one.
+ */
+function largeContent(prng: Prng, id: number): Content {
+  const sizes = id % 60 < 30 ? [100, 60_000, 75_000, 75_000, 150_000] : [60_000]
+  return { count: 1, valueBytes: prng.pick(sizes), codec: 'uncompressed' }
 }
 
 /** False if the topic was deleted while the request was in flight. */

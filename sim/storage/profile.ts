@@ -55,6 +55,8 @@ export interface Profile {
   readonly compacts: boolean
   /** All topics have `preallocate=true`. */
   readonly preallocates: boolean
+  /** There is one topic, with large batches and segments (large-commits.ts). */
+  readonly hasLargeCommits: boolean
   /** The longest pause between two requests to move a replica. Null: none moves (mover.ts). */
   readonly moveGapMs: number | null
   readonly network: SimNetworkOptions
@@ -94,6 +96,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
     ),
     compacts,
     preallocates: world.prng('preallocation').chance(0.25),
+    hasLargeCommits: false,
     moveGapMs: null,
     network: {
       splitChance: prng.pick([0, 0.2, 0.8]),
@@ -116,7 +119,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
 export function describeProfile(profile: Profile): string {
   const { flush, logDirs, clients, operations, faults, faultKinds, properties } = profile
   const settings = [...properties].map(([key, value]) => `${key}=${value}`).join(' ')
-  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} moveGapMs=${profile.moveGapMs} preallocate=${profile.preallocates} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
+  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} moveGapMs=${profile.moveGapMs} preallocate=${profile.preallocates} largeCommits=${profile.hasLargeCommits} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
 }
 
 function drawFlush(prng: Prng): FlushMode {

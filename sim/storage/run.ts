@@ -57,6 +57,7 @@ export class StorageRun {
     this.shadow = new Shadow(profile.flush, topicNamesOf(profile))
     this.shadow.compacts = profile.compacts
     this.shadow.preallocates = profile.preallocates
+    this.shadow.hasLargeCommits = profile.hasLargeCommits
     this.workload = workloadOf(this.world, profile, this.shadow)
     this.#nemesis = new Nemesis(this.world, this.cluster, this.shadow, profile)
     for (const client of this.workload.clients) client.onAnswered = () => this.#nemesis.answered()

@@ -44,6 +44,8 @@ export class Shadow {
   compacts = false
   /** All topics have `preallocate=true`. */
   preallocates = false
+  /** Batches and segments are large. */
+  hasLargeCommits = false
   readonly producers: readonly IdempotentProducer[]
   readonly #producerIds = new Set<number>()
   /** FindCoordinator has succeeded, so the offsets topic exists. */

@@ -1,6 +1,7 @@
 /** The storage profile repeats itself, and each of its checkers fails a sabotaged run. */
 import { describe, expect, test } from 'vitest'
 import { errorCodes } from '../../src/protocol/index.ts'
+import { withLargeCommits } from './large-commits.ts'
 import { drawProfile } from './profile.ts'
 import type { FaultKind, FlushMode, Profile } from './profile.ts'
 import { runProfile } from './run.ts'
@@ -40,6 +41,17 @@ test('the same seed gives the same trace, and another seed a different one', asy
   const other = await runProfile(drawProfile(9, bounds))
   expect(one.hash).toBe(again.hash)
   expect(one.hash).not.toBe(other.hash)
+})
+
+test('large commits go through the journal on a fast disk, and never on a slow one', async () => {
+  const findsOn = async (syncMs: readonly [number, number]): Promise<number> => {
+    const drawn = withLargeCommits(drawProfile(6, { operationsMax: 60 }))
+    const { failure, counts } = await runProfile({ ...drawn, faults: 0, disk: { syncMs } })
+    expect(failure).toBeNull()
+    return counts?.['journals with the entries of a fast disk'] ?? 0
+  }
+  expect(await findsOn([0.1, 1])).toBeGreaterThan(0)
+  expect(await findsOn([6, 20])).toBe(0)
 })
 
 describe('a sabotaged run fails with', { tags: 'ci' }, () => {

@@ -2,6 +2,7 @@ import type { SimProcess, World } from '../index.ts'
 import { SimClient } from '../client.ts'
 import { Workload } from '../workload.ts'
 import { operations } from './operations/index.ts'
+import { produce } from './operations/produce.ts'
 import type { Profile } from './profile.ts'
 import type { Shadow } from './shadow.ts'
 
@@ -9,7 +10,8 @@ import type { Shadow } from './shadow.ts'
  * The topic names that clients create and delete. Two differ only in case if the file system
  * ignores it.
  */
-export function topicNamesOf({ disk }: Profile): string[] {
+export function topicNamesOf({ disk, hasLargeCommits }: Profile): string[] {
+  if (hasLargeCommits) return ['apples']
   return ['apples', 'pears', disk.ignoresCase === true ? 'Apples' : 'plums']
 }
 
@@ -25,7 +27,8 @@ export function workloadOf(world: World, profile: Profile, shadow: Shadow): Work
       clientOf(machine.process(`client ${index}`)),
     ),
     shadow,
-    operations,
+    // Between two crashes, the journal must grow and a segment must gather a megabyte.
+    operations: profile.hasLargeCommits ? [...operations, { ...produce, weight: 60 }] : operations,
     count: profile.operations,
     thinkMs: profile.thinkMs,
   })

@@ -33,8 +33,10 @@ export const createTopic = defineOperation({
     if (prng.chance(0.2)) configs.set('message.timestamp.type', 'LogAppendTime')
     if (prng.chance(0.1))
       configs.set('compression.type', prng.pick(['gzip', 'zstd', 'uncompressed']))
+    if (shadow.hasLargeCommits)
+      configs.set('internal.segment.bytes', '4000000').set('segment.index.bytes', '10485760')
     if (shadow.preallocates) configs.set('preallocate', 'true')
-    return { topic, partitionCount: prng.int(1, 3), configs }
+    return { topic, partitionCount: prng.int(1, shadow.hasLargeCommits ? 2 : 3), configs }
   },
   build: ({ topic, partitionCount, configs }) => ({
     timeoutMs: 10_000,
