@@ -21,7 +21,7 @@ import type { CallLoad, CallTurn } from './calls/loads.ts'
 import { mebibytes, residentBytesOf } from './lib/figures.ts'
 import { chosen } from './lib/options.ts'
 import { dayLoads } from './limit/day.ts'
-import { DEFAULT_LOADS, LOADS } from './limit/loads.ts'
+import { DEFAULT_LOADS, FLUSH_LOADS, LOADS } from './limit/loads.ts'
 import type { Load } from './limit/loads.ts'
 import { stageAt } from './limit/stage.ts'
 import { takeTurn } from './limit/turn.ts'
@@ -42,7 +42,7 @@ if (values.port === undefined || values.pid === undefined)
 const port = Number(values.port)
 const pids = values.pid.map(Number)
 const loads = chosen<Load | CallLoad>(
-  [...LOADS, ...DEFAULT_LOADS, ...dayLoads(), ...CALL_LOADS],
+  [...LOADS, ...DEFAULT_LOADS, ...FLUSH_LOADS, ...dayLoads(), ...CALL_LOADS],
   values.loads,
 )
 const tuning = tuningNamed(values.settings)

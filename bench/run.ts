@@ -154,8 +154,8 @@ const { values } = parseArgs({
 })
 if (values.disk !== 'local' && values.disk !== 'volume')
   throw new Error(`--disk ${values.disk}: allowed are local and volume`)
-if (values.disk === 'volume' && values.only !== 'calls')
-  throw new Error('--disk volume: allowed only with --only calls')
+if (values.disk === 'volume' && values.only !== 'calls' && values.only !== 'limit')
+  throw new Error('--disk volume: allowed only with --only calls or --only limit')
 const options: Omit<BenchOptions, 'rounds' | 'durationMs'> = {
   apache: values.apache,
   peers: values.peers,

@@ -13,7 +13,7 @@ import type { Row, Table } from '../lib/table.ts'
 import type { Load } from '../limit/loads.ts'
 import { takeTurn } from '../limit/turn.ts'
 import { warmUp } from '../limit/warm-up.ts'
-import { onVolume } from '../volume/setting.ts'
+import { onDisk } from '../volume/setting.ts'
 import type { Limited } from '../volume/setting.ts'
 
 /** The lengths of a lead-in and a turn, in multiples of `--seconds`. Batches must first use up the volume's burst. */
@@ -22,8 +22,6 @@ const LENGTHS = { calls: [0.1, 1], batches: [2, 4] } as const
 const NODE_WARM_UP_SHARE = 1 / 3
 /** A JVM counts as warm while its compilers take less than this share of its CPU time. */
 const COMPILER_SHARE_MAX = 0.1
-/** What retention leaves of the batches on one server, with room to spare. */
-const SERVER_MIB = 3072
 
 type AnyLoad = CallLoad | Load
 
@@ -44,8 +42,7 @@ export async function callsCase(table: Table, options: BenchOptions): Promise<vo
   for (const nodes of options.nodes) {
     const report = (row: Row): void => table.row({ nodes, disk: options.disk, ...row })
     const run = (limited: Limited) => compare(nodes, limited, report, options)
-    if (options.disk === 'volume') await onVolume(run, (2 + options.against.length) * SERVER_MIB)
-    else await run((work) => work())
+    await onDisk(options, nodes, run)
   }
 }
 

@@ -8,7 +8,7 @@ import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
 import { startEntrants, warmUpGroups } from '../limit/entrants.ts'
 import type { Entrant } from '../limit/entrants.ts'
-import { DEFAULT_LOADS, LOADS } from '../limit/loads.ts'
+import { DEFAULT_LOADS, FLUSH_LOADS, LOADS } from '../limit/loads.ts'
 import type { Drive, Load } from '../limit/loads.ts'
 import { SmallProducer } from '../limit/small-producer.ts'
 import type { Partition } from '../limit/stage.ts'
@@ -16,11 +16,15 @@ import { takeTurn } from '../limit/turn.ts'
 import type { Turn } from '../limit/turn.ts'
 import { warmUp } from '../limit/warm-up.ts'
 import type { WarmUp } from '../limit/warm-up.ts'
+import { onDisk } from '../volume/setting.ts'
+import type { Limited } from '../volume/setting.ts'
 
 /** Between the last start and the reading of idle memory. */
 const REST_MS = 3000
 /** The share of a turn's length that the load runs before it, unmeasured. */
 const LEAD_IN = 0.1
+/** A load must first use up the burst that the volume allows. */
+const VOLUME_LEAD_IN_MS = 500
 /** The length of a turn in the warm-up, as a share of one that counts. */
 const WARM_UP_TURN = 0.5
 
@@ -31,24 +35,34 @@ interface TimedTurn extends Turn {
 
 export async function limitCase(table: Table, options: BenchOptions): Promise<void> {
   for (const nodes of options.nodes) {
-    const loads = chosen(nodes === 1 ? [...LOADS, ...DEFAULT_LOADS] : LOADS, options.loads)
-    const small = new SmallProducer()
-    const entrants = await startEntrants(nodes, options)
-    try {
-      await sleep(REST_MS)
-      const runners = entrants.map((entrant) => new Runner(entrant, small, table, options))
-      for (const group of warmUpGroups(runners, options)) await warm(group, loads, options)
-      for (const load of loads) {
-        await inTurns(runners, options.rounds, (runner) => runner.measure(load))
-        for (const runner of runners)
-          table.row({ nodes, ...loadRow(load, runner, runners[0] as Runner) })
-      }
+    const run = (limited: Limited) => compare(nodes, limited, table, options)
+    await onDisk(options, nodes, run)
+  }
+}
+
+async function compare(
+  nodes: number,
+  limited: Limited,
+  table: Table,
+  options: BenchOptions,
+): Promise<void> {
+  const loads = chosen([...LOADS, ...(nodes === 1 ? DEFAULT_LOADS : FLUSH_LOADS)], options.loads)
+  const small = new SmallProducer()
+  const entrants = await startEntrants(nodes, options)
+  try {
+    await sleep(REST_MS)
+    const runners = entrants.map((entrant) => new Runner(entrant, small, table, options))
+    for (const group of warmUpGroups(runners, options)) await warm(group, loads, options)
+    for (const load of loads) {
+      await inTurns(runners, options.rounds, (runner) => runner.measure(load, limited))
       for (const runner of runners)
-        table.row({ nodes, ...summaryRow(loads, runner, runners[0] as Runner) })
-    } finally {
-      await small.stop()
-      for (const entrant of entrants) await entrant.discard()
+        table.row({ nodes, ...loadRow(load, runner, runners[0] as Runner) })
     }
+    for (const runner of runners)
+      table.row({ nodes, ...summaryRow(loads, runner, runners[0] as Runner) })
+  } finally {
+    await small.stop()
+    for (const entrant of entrants) await entrant.discard()
   }
 }
 
@@ -76,6 +90,8 @@ class Runner {
   readonly idleBytes: number
   readonly warmUpMsMin: number
   warmedUp: WarmUp = { seconds: 0, isSteady: false }
+  /** Of each load's first turn, as a burst meets a server that has just started. */
+  readonly firstRates = new Map<Load, number>()
   readonly #entrant: Entrant
   readonly #small: SmallProducer
   readonly #table: Table
@@ -95,15 +111,18 @@ class Runner {
   }
 
   /** A short turn, which does not count. */
-  warmUpTurn(load: Load): Promise<Turn> {
-    return this.#turn(load, 0, WARM_UP_TURN * this.#options.durationMs)
+  async warmUpTurn(load: Load): Promise<Turn> {
+    const turn = await this.#turn(load, 0, WARM_UP_TURN * this.#options.durationMs)
+    if (!this.firstRates.has(load)) this.firstRates.set(load, turn.recordsPerSecond)
+    return turn
   }
 
-  async measure(load: Load): Promise<void> {
-    const { durationMs } = this.#options
+  async measure(load: Load, limited: Limited): Promise<void> {
+    const { durationMs, disk } = this.#options
+    const leadInMs = disk === 'volume' ? VOLUME_LEAD_IN_MS : LEAD_IN * durationMs
     // What the last turn left in the page cache is not to be written to the device during this one.
     await runOk('sync', [])
-    const turn = await this.#turn(load, LEAD_IN * durationMs, durationMs)
+    const turn = await limited(() => this.#turn(load, leadInMs, durationMs), false)
     this.#turns.set(load, [...this.turnsOf(load), turn])
   }
 
@@ -158,6 +177,7 @@ function loadRow(load: Load, runner: Runner, ours: Runner) {
     load: load.name,
     server: runner.name,
     'records/s': Math.round(runner.medianOf(load, 'recordsPerSecond')),
+    'at first': Math.round(runner.firstRates.get(load) ?? NaN),
     'CPU µs': runner.medianOf(load, 'cpuMicros').toPrecision(4),
     'records an answer': Math.round(runner.medianOf(load, 'recordsPerAnswer')),
     'server cores': runner.medianOf(load, 'serverCores').toFixed(2),

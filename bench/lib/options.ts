@@ -17,7 +17,7 @@ export interface BenchOptions {
   readonly loads: string
   /** For the cases `limit` and `calls`: the sizes of their clusters. */
   readonly nodes: readonly number[]
-  /** For the case `calls`: where the servers keep their data. */
+  /** For the cases `limit` and `calls`: where the servers keep their data. */
   readonly disk: 'local' | 'volume'
   /** For the case `calls`: the settings of the clients and of Apache Kafka. */
   readonly tunings: readonly Tuning[]

@@ -6,7 +6,7 @@ import { pump } from '../lib/pump.ts'
 import { eventBatch } from './events.ts'
 import { checkAcknowledged, Consumer } from './replay.ts'
 import type { ProduceVersion } from './replay.ts'
-import type { Partition, Stage } from './stage.ts'
+import type { Flushing, Partition, Stage } from './stage.ts'
 
 /** Puts a load on its server for a while. Tells `count` the records that each answer acknowledges or holds. */
 export type Drive = (durationMs: number, count: (records: number) => void) => Promise<unknown>
@@ -49,20 +49,24 @@ export const LOADS: readonly Load[] = [
  * Loads of {@link LOADS} on the settings of a single node that nobody has changed. Highwater then
  * flushes before it acknowledges, and Apache Kafka does not.
  */
-export const DEFAULT_LOADS: readonly Load[] = LOADS.filter(({ name }) =>
-  ['plain', 'zstd', 'single', 'wide'].includes(name),
-).map(({ name, title, prepare }) => ({
-  name: `${name}-default`,
-  title: title.replace('the same', 'batches of 75'),
-  prepare: (stage, backlogBytes) => prepare(withDefaultFlush(stage), backlogBytes),
-}))
+export const DEFAULT_LOADS = withFlushing('default', 'byDefault')
 
-function withDefaultFlush(stage: Stage): Stage {
-  return {
+/** The same loads with equal durability: every replica of both products flushes each write. */
+export const FLUSH_LOADS = withFlushing('flush', 'always')
+
+function withFlushing(suffix: string, flushing: keyof Flushing): readonly Load[] {
+  const flushingOn = (stage: Stage): Stage => ({
     ...stage,
     topic: (name, partitions, configs) =>
-      stage.topic(`${name}-default`, partitions, { ...configs, ...stage.flushing.byDefault }),
-  }
+      stage.topic(`${name}-${suffix}`, partitions, { ...configs, ...stage.flushing[flushing] }),
+  })
+  return LOADS.filter(({ name }) => ['plain', 'zstd', 'single', 'wide'].includes(name)).map(
+    ({ name, title, prepare }) => ({
+      name: `${name}-${suffix}`,
+      title: title.replace('the same', 'batches of 75'),
+      prepare: (stage, backlogBytes) => prepare(flushingOn(stage), backlogBytes),
+    }),
+  )
 }
 
 /** Retention leaves little more than the active segment, so a run of any length needs the same disk. */

@@ -1,6 +1,7 @@
 /** What the parts of the case `volume` share. */
 import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { CLOUD_LIMITS, Volume } from '../../test/harness/volume.ts'
+import type { BenchOptions } from '../lib/options.ts'
 
 /** A built checkout, and the name of its column. */
 export interface Checkout {
@@ -18,6 +19,18 @@ export type Figures = Record<string, Record<string, number>>
 export type Limited = <T>(work: () => Promise<T>, flushes?: boolean) => Promise<T>
 
 const SIZE_MIB = 4096
+/** What retention leaves of the batches on one node, with room to spare. */
+const NODE_MIB = 3072
+
+/** Runs `work` on the disk that `--disk` names. All servers share it, each with so many nodes. */
+export function onDisk(
+  { disk, against }: BenchOptions,
+  nodes: number,
+  work: (limited: Limited) => Promise<void>,
+): Promise<void> {
+  if (disk === 'local') return work((measure) => measure())
+  return onVolume(work, (2 + against.length) * nodes * NODE_MIB)
+}
 
 /** While `work` runs, the temporary directory is a new volume, so every server keeps its data there. */
 export async function onVolume<T>(
