@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { Dialog, IfNumbers, ParamInput } from '../parts/controls.tsx'
 import { ServiceNote } from '../parts/service.tsx'
 import { Table } from '../parts/table.tsx'
-import { Current, Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
+import { Asking, Current, Lead, Loaded, Mark, Problem, Time, Unknown } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
 import { excerpt, WholeValue } from '../queues/parts.tsx'
 import { useAnswer } from '../state/answer.ts'
@@ -15,9 +15,10 @@ import { setParams, useNumberParam, useParam } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import { Figures } from './figures.tsx'
 import { toneOf } from './logs.tsx'
-import { StoreContents, StoreLead, useStoreReading } from './store.tsx'
+import { StoreContents, StoreLead, StoreWaits, useStoreReading } from './store.tsx'
 
 const PAGE_CHANGES = 20
+const ERRORS_EVERY_MS = 5_000
 
 const REMEDIES: Readonly<Record<string, string>> = {
   OUTDATED: 'Run the newer program, which has upgraded the log.',
@@ -41,24 +42,41 @@ export function LogPanel() {
 function Details(detail: LogDetail) {
   const { log, start, end, state, stop } = detail
   const hidden = useStore(session)?.noMessages
-  const query = { log, from: useNumberParam('from'), limit: PAGE_CHANGES }
+  const { store } = detail
+  const query = {
+    log,
+    from: useNumberParam('from'),
+    before: useNumberParam('before') ?? undefined,
+    limit: PAGE_CHANGES,
+  }
   const answer = useAnswer(
     async (wanted, signal) => (wanted ? read('logChanges', wanted, signal) : undefined),
     hidden === null ? query : null,
-    { version: `${start} ${end} ${stop?.atMs} ${detail.growth.length}` },
+    {
+      version: `${start} ${end} ${stop?.atMs} ${detail.growth.length} ${store?.waits.map((it) => it.failsSinceMs).join()}`,
+      everyMs: store?.waits.some((it) => it.failsSinceMs !== null) ? ERRORS_EVERY_MS : undefined,
+    },
   )
   const hasRows = isStore(detail) && hidden === null && state !== 'moved' && state !== 'incomplete'
   const reading = useStoreReading(log, hasRows)
-  const ofStore = state === 'ok' && (reading.value ?? (!reading.error && reading.earlier))
+  const rows = reading.value ?? (reading.error ? undefined : reading.earlier)
   return (
     <>
-      {ofStore ? (
-        <StoreLead log={log} answer={ofStore} />
+      {state === 'ok' && store ? (
+        <StoreLead log={log} store={store} answer={rows} />
       ) : (
         <Summary {...detail} cause={answer.value?.cause} />
       )}
+      {store && (
+        <StoreWaits store={store} errors={(answer.value ?? answer.earlier)?.errors ?? []} />
+      )}
+      {!store &&
+        isStore(detail) &&
+        state !== 'moved' &&
+        state !== 'incomplete' &&
+        (detail.unread ? <Problem text={detail.unread} /> : <Asking />)}
       {hasRows && <StoreContents reading={reading} />}
-      {hasRows && <h2>Its log</h2>}
+      {(hasRows || store) && <h2>Its log</h2>}
       <LogFigures {...detail} />
       <Unknown reasons={[...new Set([...detail.unknown, ...(answer.value?.unknown ?? [])])]} />
       <Growth {...detail} cause={answer.value?.snapshotCause} />
@@ -195,7 +213,11 @@ function Changes(detail: LogDetail & { rows: readonly LogChange[] }) {
   const { rows, start, end, stop } = detail
   const ofStore = isStore(detail)
   const [opened, setOpened] = useState<LogChange | null>(null)
-  const first = rows[0]?.offset ?? end
+  const from = useNumberParam('from')
+  const before = useNumberParam('before')
+  // Without an offset to begin at, a store's leases are left out, so its rows have gaps.
+  const hasGaps = ofStore && from === null
+  const first = rows[0]?.offset ?? (hasGaps ? start : end)
   const next = first + rows.length
   const opener = (it: LogChange) => (
     <button class="link" onClick={() => setOpened(it)}>
@@ -212,12 +234,17 @@ function Changes(detail: LogDetail & { rows: readonly LogChange[] }) {
         <ParamInput name="from" type="number" label="From offset" />
         <button
           disabled={first <= start}
-          onClick={() => setParams({ from: Math.max(start, first - PAGE_CHANGES) })}
+          onClick={() =>
+            setParams(hasGaps ? { before: first } : { from: Math.max(start, first - PAGE_CHANGES) })
+          }
         >
           Older
         </button>
-        <button disabled={next >= end} onClick={() => setParams({ from: next })}>
-          Newer
+        <button
+          disabled={hasGaps ? before === null : next >= end}
+          onClick={() => setParams(hasGaps ? { before: null } : { from: next })}
+        >
+          {hasGaps ? 'Newest' : 'Newer'}
         </button>
       </div>
       <IfNumbers names={['from']}>
@@ -227,7 +254,11 @@ function Changes(detail: LogDetail & { rows: readonly LogChange[] }) {
             rows={rows.toReversed()}
             keyOf={(it) => it.offset}
             classOf={() => (ofStore ? 'transaction' : '')}
-            empty={`No change here. The log ends at offset ${number(end)}.`}
+            empty={
+              hasGaps
+                ? 'No transaction was found among the last records. From an offset, all are shown.'
+                : `No change here. The log ends at offset ${number(end)}.`
+            }
             columns={[
               ['Offset', opener, 'name'],
               (!ofStore || stop !== null) && ['Kind', kindOf, 'word'],

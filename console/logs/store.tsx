@@ -2,19 +2,17 @@
 import { useState } from 'preact/hooks'
 import { Dialog, Search, Select } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
-import { Current, Lead, Loaded, Mark, Time } from '../parts/text.tsx'
+import { Current, Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
 import { excerpt, WholeValue } from '../queues/parts.tsx'
 import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
-import type { LogCalls, StoreFill, StoreOutbox, StoreRow, StoreShown } from '../state/contract.ts'
+import type { LogCalls, StoreRow, StoreShown, StoreState, StoreWait } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
 import type { Live } from '../state/live.ts'
 import { setParams, useListQuery, useParam } from '../state/route.ts'
+import { troublesOf, waitName } from '../state/stores.ts'
 import { Figures } from './figures.tsx'
 
-/** From here on the store's own instances warn too. */
-const FILLING_PERCENT = 80
-const OVERDUE_MS = 60_000
 const KEY_CHARS = 70
 
 type Answer = LogCalls['store']['value']
@@ -37,52 +35,99 @@ export function useStoreReading(log: string, isWanted: boolean): StoreReading {
   return { ...live, log, readAgain: () => setReadings((it) => it + 1) }
 }
 
-function percentOf(fill: StoreFill | null): number | null {
-  return fill?.sizeBytesMax ? Math.floor((100 * fill.sizeBytes) / fill.sizeBytesMax) : null
-}
-
-function fillFigures(fill: StoreFill | null) {
-  const percent = percentOf(fill)
-  return {
-    Used: size(fill && fill.sizeBytes),
-    Limit: size(fill && fill.sizeBytesMax),
-    Full: percent === null ? 'unknown' : `${percent} %`,
-  }
-}
-
-function isOverdue({ oldestSentAtMs }: StoreOutbox, { readAtMs }: StoreShown): boolean {
-  return oldestSentAtMs !== null && readAtMs - oldestSentAtMs >= OVERDUE_MS
-}
-
-export function StoreLead({ log, answer: { shown, tooLarge } }: { log: string; answer: Answer }) {
-  const percent = percentOf(shown ?? tooLarge.fill) ?? 0
-  const isFilling = percent >= FILLING_PERCENT
-  const overdue = shown?.outboxes.rows.filter((it) => isOverdue(it, shown)) ?? []
-  const where =
-    overdue.length === 1 ? overdue[0]?.name : count(overdue.length, 'outbox', 'outboxes')
+export function StoreLead({
+  log,
+  store,
+  answer,
+}: {
+  log: string
+  store: StoreState
+  answer: Answer | undefined
+}) {
+  const { shown, tooLarge } = answer ?? {}
+  const { isFilling, waits } = store
+  const troubles = troublesOf(store)
+  const rows =
+    shown && `has ${count(shown.rowCount, 'row')} in ${count(shown.tables.total, 'table')}`
+  const state = rows ?? (tooLarge ? 'is too large for the console to show its rows' : null)
   const sentences = [
-    shown
-      ? `Store ${log} has ${count(shown.rowCount, 'row')} in ${count(shown.tables.total, 'table')}.`
-      : `Store ${log} is too large for the console to show its rows.`,
-    isFilling && `It is ${percent} % full.`,
-    overdue.length > 0 && `Messages are overdue in ${where}.`,
+    state ? `Store ${log} ${state}` : `Store ${log}`,
+    ...troubles.map((it) =>
+      it.endsWith('% full') ? `It is ${it}` : it.charAt(0).toUpperCase() + it.slice(1),
+    ),
   ]
-  const tone = isFilling || overdue.length > 0 ? 'warn' : 'calm'
   return (
-    <Lead title={sentences.filter(Boolean).join(' ')} tone={tone}>
+    <Lead title={`${sentences.join('. ')}.`} tone={troubles.length > 0 ? 'warn' : 'calm'}>
       {isFilling && (
         <p>
           A full store refuses to grow. Raise <code>sizeBytesMax</code>, lower{' '}
           <code>keepIdsMs</code>, or delete rows.
         </p>
       )}
-      {overdue.length > 0 && (
+      {waits.some((it) => it.isOverdue || it.failsSinceMs !== null) && (
         <p>
-          A message has waited for over a minute. Start an instance that handles its outbox, or see
-          in its events why the handler fails.
+          Start an instance that serves it, or remove the cause of its error.{' '}
+          <code>highwater store discard</code> gives up a message, and{' '}
+          <code>highwater store seek</code> moves an inbox.
         </p>
       )}
     </Lead>
+  )
+}
+
+interface WaitsProps {
+  store: StoreState
+  /** Their texts are only for those who may see messages. */
+  errors: LogCalls['logChanges']['value']['errors']
+}
+
+/** How full it is and what waits in it, which follows the store. */
+export function StoreWaits({ store, errors }: WaitsProps) {
+  const { sizeBytes, sizeBytesMax, percentFull, waits, readAtMs, unknown } = store
+  const since = ({ sinceMs, isOverdue, count: waiting }: StoreWait) => {
+    if (sinceMs === null) return waiting === 0 ? '–' : 'unknown'
+    return isOverdue ? (
+      <Mark tone="warn">
+        <Time ms={sinceMs} />, overdue
+      </Mark>
+    ) : (
+      <Time ms={sinceMs} />
+    )
+  }
+  const error = (wait: StoreWait) =>
+    wait.failsSinceMs !== null && (
+      <Mark tone="warn">
+        since <Time ms={wait.failsSinceMs} />.{' '}
+        {errors.find((it) => waitName(it) === waitName(wait))?.message}
+      </Mark>
+    )
+  return (
+    <>
+      <Figures
+        figures={{
+          Used: size(sizeBytes),
+          Limit: size(sizeBytesMax),
+          Full: percentFull === null ? 'unknown' : `${percentFull} %`,
+        }}
+      />
+      <h2>
+        What waits, as of <Time ms={readAtMs} />
+      </h2>
+      <Table
+        label="What waits"
+        rows={waits}
+        keyOf={waitName}
+        empty="It has had no message, and has no inbox."
+        columns={[
+          ['In', waitName, 'word'],
+          ['Waiting', (it) => number(it.count), 'number'],
+          ['Oldest, or first due', since, 'word'],
+          waits.some((it) => it.failsSinceMs !== null) && ['Last error', error, 'prose'],
+        ]}
+        isStacked
+      />
+      <Unknown reasons={unknown} />
+    </>
   )
 }
 
@@ -95,24 +140,22 @@ export function StoreContents({ reading }: { reading: StoreReading }) {
   )
   return (
     <>
+      <h2>Tables</h2>
       <Loaded live={reading} keepsFrame>
         {(answer) =>
           answer?.shown ? (
             <>
               <p class="soft">
                 As it was at <Time ms={answer.shown.readAtMs} />, before offset{' '}
-                {number(answer.shown.end)}. {again}
+                {number(answer.shown.end)}. It remembers {count(answer.shown.idCount, 'id')} (
+                {size(answer.shown.idBytes)}). {again}
               </p>
               <Shown log={log} shown={answer.shown} />
             </>
           ) : (
-            <>
-              <p>
-                {answer?.tooLarge.reason}. To see its tables and outboxes, run{' '}
-                <code>highwater store list {log}</code>.
-              </p>
-              <Figures figures={fillFigures(answer?.tooLarge.fill ?? null)} />
-            </>
+            <p>
+              {answer?.tooLarge}. To see its tables, run <code>highwater store list {log}</code>.
+            </p>
           )
         }
       </Loaded>
@@ -122,59 +165,27 @@ export function StoreContents({ reading }: { reading: StoreReading }) {
 }
 
 function Shown({ log, shown }: { log: string; shown: StoreShown }) {
-  const { idCount, idBytes, tables, outboxes } = shown
+  const { tables } = shown
   const chooser = ({ name }: { name: string }) => (
     <button class="link" onClick={() => setParams({ table: name, q: null })}>
       {name}
     </button>
   )
-  const oldest = (it: StoreOutbox) => {
-    if (it.oldestSentAtMs === null) return '–'
-    const time = <Time ms={it.oldestSentAtMs} />
-    return isOverdue(it, shown) ? <Mark tone="warn">{time}, overdue</Mark> : time
-  }
   return (
     <>
-      <Figures
-        figures={{
-          ...fillFigures(shown),
-          Ids: `${number(idCount)} (${size(idBytes)})`,
-        }}
+      <Table
+        label="Tables"
+        rows={tables.rows}
+        keyOf={(it) => it.name}
+        empty="No table has rows."
+        orderParam="tables"
+        columns={[
+          ['Table', chooser, 'name', (it) => it.name],
+          ['Rows', (it) => number(it.rowCount), 'number', (it) => it.rowCount],
+          ['Size', (it) => size(it.sizeBytes), 'number', (it) => it.sizeBytes],
+        ]}
       />
-      <div class="columns">
-        <section>
-          <h2>Tables</h2>
-          <Table
-            label="Tables"
-            rows={tables.rows}
-            keyOf={(it) => it.name}
-            empty="No table has rows."
-            orderParam="tables"
-            columns={[
-              ['Table', chooser, 'name', (it) => it.name],
-              ['Rows', (it) => number(it.rowCount), 'number', (it) => it.rowCount],
-              ['Size', (it) => size(it.sizeBytes), 'number', (it) => it.sizeBytes],
-            ]}
-          />
-          <LeftOut {...tables} />
-        </section>
-        <section>
-          <h2>Outboxes</h2>
-          <Table
-            label="Outboxes"
-            rows={outboxes.rows}
-            keyOf={(it) => it.name}
-            empty="None has had a message."
-            columns={[
-              ['Outbox', chooser, 'name'],
-              ['Waiting', (it) => number(it.rowCount), 'number'],
-              ['Size', (it) => size(it.sizeBytes), 'number'],
-              ['Oldest sent', oldest],
-            ]}
-          />
-          <LeftOut {...outboxes} />
-        </section>
-      </div>
+      <LeftOut {...tables} />
       <Rows log={log} shown={shown} />
     </>
   )
@@ -186,11 +197,11 @@ function LeftOut({ rows, total }: { rows: readonly unknown[]; total: number }) {
   ) : null
 }
 
-function Rows({ log, shown: { tables, outboxes, found } }: { log: string; shown: StoreShown }) {
+function Rows({ log, shown: { names: listed, found } }: { log: string; shown: StoreShown }) {
   const [opened, setOpened] = useState<StoreRow | null>(null)
   const table = useParam('table')
   const { search } = useListQuery()
-  const names = new Set([...tables.rows, ...outboxes.rows].map(({ name }) => name)).add(table)
+  const names = new Set(listed).add(table)
   names.delete('')
   const place = table === '' ? 'this store' : table
   const opener = (it: StoreRow) => (
@@ -224,6 +235,10 @@ function Rows({ log, shown: { tables, outboxes, found } }: { log: string; shown:
             ['Key', opener, 'name'],
             table === '' && ['Table', (it) => it.table, 'word'],
             found.rows.some((it) => it.sentAtMs !== null) && ['Sent', sent],
+            found.rows.some((it) => it.dueMs !== null) && [
+              'Due',
+              ({ dueMs }) => dueMs !== null && <Time ms={dueMs} />,
+            ],
             ['Value', (it) => excerpt(it.value.text), 'clip'],
             ['Size', (it) => size(it.value.sizeBytes), 'number'],
           ]}

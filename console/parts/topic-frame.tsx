@@ -21,10 +21,10 @@ export function TopicLink({ topic, page = 'replicas' }: OfTopic & { page?: strin
   return <a href={href(page, { topic })}>{topic}</a>
 }
 
-export function OwnerLink({ kind, name }: TopicOwner) {
+export function OwnerLink({ kind, name, isStore }: TopicOwner) {
   return (
     <a href={href(kind, { [kind]: name })}>
-      {kind === 'log' ? 'replicated log' : 'job queue'} {name}
+      {isStore ? 'store' : kind === 'log' ? 'replicated log' : 'job queue'} {name}
     </a>
   )
 }

@@ -55,7 +55,7 @@ export const PAGES: readonly Page[] = [
   { name: 'schemas', title: 'Schemas', key: 'h', Panel: schemaPanel('Subjects') },
   { name: 'groups', title: 'Groups', key: 'c', Panel: Groups },
   { name: 'queues', title: 'Queues', key: 'q', Panel: queuePanel('Queues') },
-  { name: 'logs', title: 'Logs', key: 'l', Panel: logPanel('Logs') },
+  { name: 'logs', title: 'Logs and stores', key: 'l', Panel: logPanel('Logs') },
   { name: 'transactions', title: 'Transactions', key: 'r', Panel: Transactions },
   { name: 'nodes', title: 'Nodes', key: 'n', Panel: Nodes },
   { name: 'users', title: 'Users', key: 'a', Panel: Users },

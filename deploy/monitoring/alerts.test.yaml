@@ -408,6 +408,34 @@ tests:
               runbook_url: docs/operations/runbook.md#highwaterdeadletters
       - { alertname: HighwaterDeadLetters, eval_time: 35m, exp_alerts: [] }
 
+  # One outbox is stuck for a while, one keeps up, and an inbox fails.
+  - interval: 1m
+    input_series:
+      - series: highwater_store_oldest_wait_seconds{job="highwater", instance="a:9644", store="billing", kind="outbox", name="events"}
+        values: 0+60x20 0x10
+      - series: highwater_store_oldest_wait_seconds{job="highwater", instance="a:9644", store="billing", kind="outbox", name="mails"}
+        values: 30x30
+      - series: highwater_store_failing_seconds{job="highwater", instance="a:9644", store="billing", kind="inbox", name="usage"}
+        values: _x22 900x8
+    alert_rule_test:
+      - { alertname: HighwaterStoreOverdue, eval_time: 12m, exp_alerts: [] }
+      - alertname: HighwaterStoreOverdue
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, job: highwater, store: billing, kind: outbox, name: events }
+            exp_annotations:
+              summary: The store billing is 15m 0s behind with its outbox events.
+              runbook_url: docs/operations/runbook.md#highwaterstoreoverdue
+      - alertname: HighwaterStoreOverdue
+        eval_time: 28m
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, job: highwater, store: billing, kind: inbox, name: usage }
+            exp_annotations:
+              summary: The store billing is 15m 0s behind with its inbox usage.
+              runbook_url: docs/operations/runbook.md#highwaterstoreoverdue
+
   # A deploy, then a stop during which the leader changes, and then the machine runs again.
   - interval: 1m
     input_series:

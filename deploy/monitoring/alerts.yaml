@@ -296,6 +296,15 @@ groups:
           summary: 'The state machine of the log {{ $labels.log }} has stopped at offset {{ $value | printf "%.0f" }} with {{ $labels.code }}.'
           runbook_url: docs/operations/runbook.md#highwaterstatemachinestopped
 
+      # An inbox that has stopped before its first record has an error, but no age.
+      - alert: HighwaterStoreOverdue
+        expr: max by (job, store, kind, name) (highwater_store_oldest_wait_seconds{job="highwater"} > 600 or highwater_store_failing_seconds{job="highwater"} > 600)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The store {{ $labels.store }} is {{ $value | humanizeDuration }} behind with its {{ $labels.kind }} {{ $labels.name }}.'
+          runbook_url: docs/operations/runbook.md#highwaterstoreoverdue
+
       - alert: HighwaterStuckTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="highwater"} > 0
         for: 5m

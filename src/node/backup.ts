@@ -1,19 +1,16 @@
 /** Connects the room `backup` to a node. With `backup.url` unset, nothing of that room is loaded. */
 import { fileURLToPath } from 'node:url'
-import type { BrokerAccess } from '../backup/service/index.ts'
 import { StoreError } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
-import { ANONYMOUS } from '../security/index.ts'
-import { archiverHandlers, withImpersonation } from '../server/index.ts'
+import { archiverHandlers } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
 import { backupSettingsOf } from './config/backup-settings.ts'
 import { liesIn } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import { ConfigError } from './config/server-properties.ts'
 import type { NodeCore } from './node-core.ts'
+import { openPrivatePort } from './private-port.ts'
 import { storeSetting } from './store-setting.ts'
-
-const SECRET_BYTES = 32
 
 /** Refuses settings with which no store can be opened. It sends no request. Throws ConfigError. */
 export async function checkBackup({ openObjectStore }: Io, config: NodeConfig): Promise<void> {
@@ -39,7 +36,7 @@ export async function startBackup(core: NodeCore, broker: Broker): Promise<void>
   const backup = backupSettingsOf(config.settings)
   if (backup === null) return
   const { startBackupService } = await import('../backup/service/index.ts')
-  const own = await openPrivatePort(core, broker)
+  const own = await openPrivatePort(core, broker, archiverHandlers)
   const service = await startBackupService({
     ...identity,
     ...backup,
@@ -56,29 +53,4 @@ export async function startBackup(core: NodeCore, broker: Broker): Promise<void>
   })
   membership.backup = service
   teardown.push(() => service.stop())
-}
-
-/**
- * The archiver reads its own broker through a port on loopback, which only a secret opens. A single
- * node has no credentials for its own listeners, and may not reach their advertised addresses.
- */
-async function openPrivatePort(
-  { io, config, server, teardown }: NodeCore,
-  broker: Broker,
-): Promise<NonNullable<BrokerAccess['own']>> {
-  const { interBrokerName } = config.listeners
-  const host = '127.0.0.1'
-  const secret = io.entropy.randomBytes(SECRET_BYTES).toString('hex')
-  const opened = await server.open(
-    {
-      listeners: [{ name: interBrokerName, host, port: 0 }],
-      handlers: archiverHandlers,
-      services: Object.create(broker, { authorizer: { value: null } }) as Broker,
-      middleware: (next) => withImpersonation(next, { secret, authorizer: null, interBrokerName }),
-    },
-    { deferUntilServing: true },
-  )
-  teardown.push(() => opened.close())
-  const [port = 0] = opened.ports.values()
-  return { host, port, user: { principal: ANONYMOUS, clientHost: host, secret } }
 }

@@ -38,6 +38,7 @@ import type {
   ProducerIdBlock,
   QuorumAdmin,
 } from '../server/index.ts'
+import { registerStoreMetrics } from './store-metrics.ts'
 import { startBackup } from './backup.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
 import { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
@@ -153,6 +154,7 @@ export async function startBroker(
   })
   if (httpAddress(config.settings) !== null) {
     registerBrokerMetrics(broker)
+    registerStoreMetrics(core, broker)
     teardown.push(registerExporterMetrics(broker, (brokerId) => connectTo(core, brokerId, 'lag')))
     if (config.settings.get('console.access') !== 'off') {
       const history = startMetricsHistoryDeferred(broker)

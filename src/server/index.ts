@@ -4,7 +4,12 @@ export { registerBrokerMetrics } from './metrics/broker-metrics.ts'
 export { registerExporterMetrics } from './metrics/exporter/index.ts'
 export { registerNodeMetrics } from './metrics/node-metrics.ts'
 export { startMetricsHistoryDeferred } from './history/start-soon.ts'
-export { archiverHandlers, controllerHandlers, handlers } from './handlers/index.ts'
+export {
+  archiverHandlers,
+  storeReaderHandlers,
+  controllerHandlers,
+  handlers,
+} from './handlers/index.ts'
 export { readCacheMemoryOf } from './admission/response-memory.ts'
 export { KafkaServer } from './kafka-server.ts'
 export type { OpenListenerGroup } from './kafka-server.ts'

@@ -34,7 +34,9 @@ test('the commands name a stopped machine with its offset and cause until it run
   await shop.close()
   expect((await run('topic create own own.meta --partitions 4')).code).toBe(0)
 
-  expect((await run('log list')).stdout).toMatch(/^LOG.*\nshop +stopped at 1 +0 +2 .*B +1 +2\n$/i)
+  expect((await run('log list')).stdout).toMatch(
+    /^LOG.*\nshop +stopped at 1 +0 +2 .*B +1 +2 +log\n$/i,
+  )
   const exitCodes = { 'log describe shop': 0, doctor: 1, 'cluster health': 0 }
   for (const [line, code] of Object.entries(exitCodes))
     expect(await run(line)).toMatchObject({ code, stdout: expect.stringMatching(CAUSE) as string })

@@ -93,6 +93,8 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'queue delete-dead @ --all': OF_QUEUE,
   'log remove-reader @ none': { refused: allBut('shop') },
   'log trim @ --force': { refused: allBut('shop'), done: ['shop'] },
+  'store discard @ none 0': { refused: allBut('shop') },
+  'store seek @ none --to start': { refused: allBut('shop') },
   'log delete @': { on: allBut('shop'), refused: TOPICS },
   'queue delete @': { on: allBut('mails') },
   'topic delete @': refusedFor(NEEDED),

@@ -5,9 +5,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import * as embedded from '../../src/embedded/index.ts'
 import type { AnyStore, Outbox } from '../../src/embedded/index.ts'
 import { openStore } from '../../src/replicated/package/index.ts'
-import { highwater } from '../harness/cli.ts'
+import { callHere, highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
-import { startTestCluster } from '../harness/test-cluster.ts'
+import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 type Tables = { accounts: { cents: number }; notes: unknown }
 type Run = (line: string, ...more: string[]) => ReturnType<typeof highwater>
@@ -188,5 +188,89 @@ test(
     const env = { NODE_OPTIONS: '--max-old-space-size=96' }
     const found = await highwater(['store', 'get', path, 'notes', '79'], { env })
     expect([found.code, found.stdout.includes('€x')]).toEqual([0, true])
+  },
+)
+
+test('a message with a key and a timed one are listed, exported and discarded', async () => {
+  const path = join(temporaryFolder('store'), 'shop')
+  const run = (verb: string, ...args: string[]) => highwater([...verb.split(' '), path, ...args])
+  const options = { tables: [], outboxes: { mails: {} }, sizeBytesMax: 1024 * 1024 }
+  const shop = await embedded.openStore<{ mails: Outbox<string> }>(path, options)
+  const [keyed, plain, timed] = await shop.transact((tx) => [
+    tx.send('mails', 'keyed', { key: 'ada' }),
+    tx.send('mails', 'plain'),
+    tx.send('mails', 'timed', { at: Date.UTC(2100, 0) }),
+  ])
+  await shop.close()
+  const exported = async () =>
+    (await run('store export')).stdout
+      .split('\n')
+      .flatMap((it): unknown => (it ? JSON.parse(it) : []))
+  expect(await exported()).toMatchObject([
+    { table: 'mails', id: keyed, messageKey: 'ada', value: 'keyed' },
+    { table: 'mails', id: plain, value: 'plain' },
+    { table: 'timers:mails', id: timed, dueMs: Date.UTC(2100, 0), value: 'timed' },
+  ])
+  expect((await run('log describe')).stdout).toMatch(
+    /Timers:\n.*\nmails +1 +2100-[^]*send mails \w+ at 2100-/,
+  )
+
+  expect(await run('store discard', 'mails', keyed, '0'.repeat(32))).toMatchObject({ code: 1 })
+  expect((await run('store discard', 'mails', timed, '--dry-run')).stdout).toContain(
+    'is due at 2100-',
+  )
+  expect(await exported()).toHaveLength(3)
+  expect((await run('store discard', 'mails', keyed, timed)).stdout).toContain(
+    'Discarded 2 messages',
+  )
+  expect(await exported()).toMatchObject([{ id: plain }])
+  expect((await run('store list')).stdout).toContain('sizeBytesMax of 1 MiB')
+})
+
+test(
+  'an inbox that fails is shown and moved on, and a deletion names what waits',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await startTestCluster({ brokers: 1 })
+    onTestFinished(async () => kafka[Symbol.asyncDispose]())
+    const run = (line: string, stdin = '') =>
+      callHere([...line.split(' '), '-b', kafka.bootstrap], { stdin })
+    await run('topic create usage')
+    await run('produce usage', 'a\nbad\nb\n')
+    const store = await openStore<{ seen: number; mails: Outbox<string> }>('billing', {
+      brokers: [kafka.bootstrap],
+      tables: ['seen'],
+      outboxes: { mails: {} },
+      inboxes: {
+        usage(tx, { value }) {
+          if (String(value) === 'bad') throw new Error('no such meter')
+          tx.send('mails', String(value))
+        },
+      },
+      onEvent() {},
+    })
+    onTestFinished(() => store.close())
+    const listed = async () => (await run('store list billing')).stdout
+    await expect
+      .poll(listed, { timeout: WAIT_MS })
+      .toMatch(/usage +2 +\d{4}-[^]*inbox usage .*no such meter/)
+    expect((await run('log list')).stdout).toMatch(/^billing .* store$/m)
+
+    const seek = (flags: string) => run(`store seek billing usage ${flags}`)
+    expect((await seek('-p 0 --to 2 --dry-run')).stdout).toContain(
+      'from 1: up to 1 record would be passed over',
+    )
+    expect((await seek('-p 0 --to 9')).stderr).toContain('has the offsets 0 to 3')
+    expect((await seek('--to 2')).code).toBe(2)
+    expect((await run('store seek billing other --to end')).stderr).toContain('Its inboxes: usage')
+    expect((await seek('-p 0 --to 2')).stdout).toContain('goes on at offset 2')
+    await expect.poll(listed, { timeout: WAIT_MS }).toMatch(/mails +2 [^]*usage +0 +-\n$/)
+
+    const { stdout } = await run('log delete billing --dry-run')
+    expect(stdout).toContain("Would delete 2 messages in the outbox 'mails'")
+    expect(stdout).toContain("the positions of its inbox 'usage'")
+    const id = /-([0-9a-f]{32})/.exec((await run('store list billing mails')).stdout)?.[1]
+    expect((await run(`store discard billing mails ${id}`)).code).toBe(0)
+    expect(await listed()).toMatch(/mails +1 /)
   },
 )

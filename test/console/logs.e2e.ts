@@ -111,7 +111,7 @@ test("a store's page has its fill level, tables, outboxes and transactions, and 
   await admin.sees('Store inbox has 61 rows in 2 tables.')
   await admin.sees('78 %')
   assert.deepEqual((await admin.cells('Tables'))[1], ['users', '60', '4.3 KiB'])
-  assert.deepEqual((await admin.cells('Outboxes'))[0]?.slice(0, 2), ['mails', '1'])
+  assert.deepEqual((await admin.cells('What waits'))[0]?.slice(0, 2), ['outbox mails', '1'])
   const sent = `send mails ${id} "hello"`
   assert.equal((await admin.cells('Transactions'))[0]?.[2], sent)
   assert.ok((await site.cli('log', 'describe', 'inbox')).includes(`Z  ${sent}\n`))
@@ -125,12 +125,17 @@ test("a store's page has its fill level, tables, outboxes and transactions, and 
   await admin.use(shownKey)
   await admin.page.getByRole('dialog').getByText(ITEM).waitFor()
   await admin.press('Escape')
-  await admin.use('mails')
+  await admin.page.getByLabel('Key contains').fill('')
+  await admin.choose('Table', 'mails')
   await soon(async () => assert.equal((await admin.cells('Rows'))[0]?.[0], id))
 
   await store.transact((tx) => tx.set('notes', 'long', 'x'.repeat(500)))
   await admin.use('Read again')
   await admin.sees(/It is 8\d % full/)
+  await admin.jump('l', 'Logs')
+  await admin.sees(/^8\d % full/)
+  await admin.jump('t', 'Topics')
+  await admin.sees('store inbox')
 
   const clerk = await secured.addUser('porter', ['DESCRIBE TOPIC inbox', 'READ TOPIC inbox.meta'])
   await clerk.go('log?log=inbox')

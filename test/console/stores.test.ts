@@ -1,11 +1,13 @@
 /** The console's route for stores, on a simulated node and with the rights of its users. */
 import { afterEach, expect, test, vi } from 'vitest'
+import { troublesOf } from '../../console/state/stores.ts'
 import type { LogRecord } from '../../src/machine/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
 import { Reader } from '../../src/replicated/partition/reader.ts'
 import type { Batch } from '../../src/replicated/partition/reader.ts'
 import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
 import { Snapshots } from '../../src/replicated/storage/snapshots.ts'
+import type { Outbox } from '../../src/store/index.ts'
 import { StoreState } from '../../src/store/state.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
@@ -109,25 +111,85 @@ test(
       await shop.transact((tx) => tx.set('orders', `${index}`, 'x'.repeat(MIB / 2)))
     const { read } = backEndOf(world, DEFAULTS)
     const apply = vi.spyOn(StoreState.prototype, 'apply')
-    expect((await read('store')).tooLarge?.reason).toContain(
-      'its rows and ids have more than 32 MiB',
-    )
+    expect((await read('store')).tooLarge).toContain('its rows and ids have more than 32 MiB')
     expect((apply.mock.contexts.at(-1) as StoreState).sizeBytes).toBeLessThan(33 * MIB)
 
     await shop.snapshot()
-    const { sizeBytes, sizeBytesMax } = shop.stats()
-    await shop.transact((tx) => tx.delete('users', 'bob'))
-    // Records that change nothing, as when an instance renews a lease.
-    const { log } = shop
-    const [{ headers }] = (await log.read(log.end - 1)) as [LogRecord]
-    for (let count = 0; count < 50; count++) await log.commit({ value: '{"writer":""}', headers })
     const reads = vi.spyOn(Reader.prototype, 'read')
-    expect((await read('store')).tooLarge).toEqual({
-      reason: expect.stringContaining('its snapshot has more than 32 MiB') as string,
-      fill: { sizeBytes, sizeBytesMax },
-    })
+    expect((await read('store')).tooLarge).toContain('its snapshot has more than 32 MiB')
     const batches = reads.mock.settledResults.flatMap(({ value }) => value as Batch[])
     const records = batches.flatMap((it) => it.records)
     expect(records.reduce((sum, it) => sum + (it.value?.length ?? 0), 0)).toBeLessThan(8 * MIB)
+  }),
+)
+
+test(
+  'a key is found as it is shown, with its quotes',
+  RightsWorld.with(async (world) => {
+    const shop = await openShop(world)
+    await shop.transact((tx) => tx.set('users', 'ada "the first" l', 1))
+    const { read } = backEndOf(world, DEFAULTS)
+    const keysFor = async (search: string) =>
+      (await read('store', { search })).shown?.found.rows.map(({ key }) => key)
+    const [shown = ''] = (await keysFor('ada "')) ?? []
+    expect(shown).toBe(String.raw`"ada \"the first\" l"`)
+    for (const search of [shown, shown.slice(0, 9), '"the first"'])
+      expect(await keysFor(search)).toEqual([shown])
+  }),
+)
+
+test(
+  'the last transactions are shown behind any number of leases, and all records from an offset',
+  RightsWorld.with(async (world) => {
+    const shop = await openShop(world)
+    const { log } = shop
+    const [{ headers }] = (await log.read(log.end - 1)) as [LogRecord]
+    for (const key of ['a', 'b', 'c']) {
+      await shop.transact((tx) => tx.set('users', key, 1))
+      const value = '{"writer":"w","lease":{"outbox":"mails","seenEnd":0,"holds":true}}'
+      for (let count = 0; count < 30; count++) await log.commit({ value, headers })
+    }
+    const { read } = backEndOf(world, DEFAULTS)
+    const list = async (query: object) => (await read('logChanges', { limit: 2, ...query })).changes
+    const last = await list({})
+    expect(last.map((it) => it.summary)).toEqual(['set users "b" 1', 'set users "c" 1'])
+    expect((await list({ before: last[0]?.offset }))[1]?.summary).toBe('set users "a" 1')
+    expect((await list({ from: last[0]?.offset }))[1]?.summary).toContain('lease')
+  }),
+)
+
+test(
+  'the lists say which log is a store, how full it is, and that its messages are overdue',
+  RightsWorld.with(async (world) => {
+    await world.commit('a', 'log')
+    const shop = await openReplicatedStore<{ users: string; mails: Outbox<string> }>(
+      world.client(),
+      'shop',
+      {
+        tables: ['users'],
+        outboxes: { mails: { handle: () => Promise.reject(new Error('secret')) } },
+        sizeBytesMax: 10_000,
+        onEvent() {},
+      },
+    )
+    await shop.transact((tx) => tx.send('mails', 'hello'))
+    await world.sleep(5_000)
+    await shop.transact((tx) => tx.set('users', 'ada', 'x'.repeat(8_000)))
+    await shop.close()
+    await world.sleep(480_000)
+    const { view, read } = backEndOf(world, DEFAULTS)
+    const { rows } = await view('logs')
+    expect(
+      rows.map(({ log, isStore, store }) => [log, isStore, store && troublesOf(store)]),
+    ).toEqual([
+      ['shop', true, [expect.stringMatching(/^[89]\d % full/), 'failing: outbox mails']],
+      ['log', false, null],
+    ])
+    expect(rows[0]?.store?.waits).toMatchObject([{ count: 1, isOverdue: true }])
+    expect((await view('stoppedLogs')).stores).toMatchObject([{ log: 'shop' }])
+    expect((await view('topic', { topic: 'shop' })).owner).toMatchObject({ isStore: true })
+    // An error may quote a message, and not every visitor may see those.
+    expect(JSON.stringify([rows, await view('log')])).not.toContain('secret')
+    expect((await read('logChanges')).errors[0]?.message).toContain('secret')
   }),
 )

@@ -21,6 +21,7 @@ const DESTRUCTIVE = {
   reassign: 'cancel start',
   feature: 'downgrade',
   log: 'delete remove-reader strays trim',
+  store: 'discard seek',
   context: 'delete',
 }
 

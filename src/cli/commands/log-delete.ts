@@ -2,7 +2,9 @@ import type { Command } from 'commander'
 import { counted } from '../../base/index.ts'
 import type { Owner } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { LogError } from '../../log/index.ts'
 import { deleteLog, findLog, statusesOf } from '../../replicated/inspect/index.ts'
+import { readStoreStatus, waitText } from '../../replicated/inspect/store/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../command-kit.ts'
 import type { CommonOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
@@ -39,5 +41,21 @@ async function findLoss(client: ClusterClient, owner: Owner): Promise<Loss> {
       `Would delete its reader '${name}', which is ${counted(lag, 'record')} behind`,
   )
   const line = `Would delete log '${owner.name}' for good, with ${records} and its snapshots (topics: ${topics})`
-  return { question: 'Delete it?', lines: [line, ...readers] }
+  return { question: 'Delete it?', lines: [line, ...readers, ...(await waitingIn(client, owner))] }
+}
+
+async function waitingIn(client: ClusterClient, { name, isWhole }: Owner): Promise<string[]> {
+  try {
+    const { waits = [] } = (isWhole && (await readStoreStatus(client, name))) || {}
+    return waits
+      .filter(({ kind, count }) => kind === 'inbox' || count !== 0)
+      .map((it) =>
+        it.kind === 'inbox'
+          ? `Would delete the positions of its inbox '${it.name}'`
+          : `Would delete ${waitText(it)}`,
+      )
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+    return [`If it is a store, it may have messages that wait. ${error.message}`]
+  }
 }

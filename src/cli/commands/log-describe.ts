@@ -9,8 +9,9 @@ import {
   describeStoreRecord,
   findLostRecords,
   isStoreVersion,
+  isUpkeep,
 } from '../../store/description/index.ts'
-import type { StoreContents, StoreSummary } from '../../store/description/index.ts'
+import type { StoreSummary } from '../../store/description/index.ts'
 import {
   countArgument,
   examples,
@@ -29,7 +30,7 @@ import { oneLine } from '../output.ts'
 import { indented } from '../text/findings.ts'
 import type { Column } from '../text/table.ts'
 import { directoryOf, LOG_HELP, offsetArgument } from './log-argument.ts'
-import { readInCluster, readInDirectory } from './store/read.ts'
+import { readInDirectory, summarizeInCluster } from './store/read.ts'
 import { printSummary } from './store/summary.ts'
 
 interface DescribeOptions extends CommonOptions {
@@ -88,6 +89,7 @@ async function describe(name: string, options: DescribeOptions): Promise<Describ
     from: options.from ?? null,
     count: options.changes,
     summarize: describeStoreRecord,
+    isUpkeep: options.format === 'json' ? undefined : isUpkeep,
     findIgnored: findLostRecords,
   }
   if (query.count > CHANGES_MAX)
@@ -97,11 +99,11 @@ async function describe(name: string, options: DescribeOptions): Promise<Describ
     const found = await describeDirectory(nodeIo(), path, query)
     const state = found.stop ? 'stopped' : 'ok'
     const described = { log: path, state, problem: null, ...found } as const
-    return withTables(described, options, () => readInDirectory(path))
+    return withTables(described, options, async () => (await readInDirectory(path)).summarize())
   }
   return useClient(options, async (client) => {
     const described = await describeLog(client, await findLog(client, name), query)
-    return withTables(described, options, () => readInCluster(client, name))
+    return withTables(described, options, () => summarizeInCluster(client, name))
   })
 }
 
@@ -109,11 +111,11 @@ async function describe(name: string, options: DescribeOptions): Promise<Describ
 async function withTables(
   described: DescribedLog,
   { tables }: DescribeOptions,
-  read: () => Promise<StoreContents>,
+  read: () => Promise<StoreSummary>,
 ): Promise<Described> {
   if (!tables || !isStoreVersion(described.version)) return { ...described, store: null }
   try {
-    return { ...described, store: (await read()).summarize() }
+    return { ...described, store: await read() }
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     // These are no faults of the log, or the description has them already. So they fail no script.

@@ -1,5 +1,4 @@
 /** `log remove-reader` and `log trim`, which free what a log holds, also on a full disk. */
-import { statSync } from 'node:fs'
 import type { Command } from 'commander'
 import { counted, someOf } from '../../base/index.ts'
 import { operateDirectory } from '../../embedded/description/index.ts'
@@ -22,7 +21,7 @@ import { confirmed, withConfirmation } from '../confirm.ts'
 import type { ConfirmOptions } from '../confirm.ts'
 import { oneLine } from '../output.ts'
 import { previewRights } from '../preview.ts'
-import { directoryOf, LOG_HELP, offsetArgument } from './log-argument.ts'
+import { directoryOf, LOG_HELP, offsetArgument, refuseRoot } from './log-argument.ts'
 
 type Options = CommonOptions & ConfirmOptions
 type TrimOptions = Options & { readonly before?: number; readonly force?: true }
@@ -99,13 +98,6 @@ function operate(
     const onEvent = ({ message }: { message: string }): void => note(oneLine(message))
     return operateDirectory(path, { io: nodeIo(), onEvent, isDryRun }, work)
   })
-}
-
-function refuseRoot(path: string): void {
-  const uid = statSync(`${path}/log-0`, { throwIfNoEntry: false })?.uid ?? 0
-  if (process.getuid?.() !== 0 || uid === 0) return
-  const message = `Cannot change ${path} as root: its program could not write the new files. Run the command as its owner, as with sudo -u '#${uid}'`
-  throw new LogError('NOT_ALLOWED', message)
 }
 
 async function removeReader(

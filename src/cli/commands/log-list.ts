@@ -3,6 +3,7 @@ import { formatSize } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { listLogs, sizesOf, statusesOf } from '../../replicated/inspect/index.ts'
 import type { LogStatus } from '../../replicated/inspect/index.ts'
+import { findStores } from '../../replicated/inspect/store/index.ts'
 import {
   examples,
   failPartly,
@@ -20,7 +21,9 @@ export function registerList(log: Command): void {
   const command = log
     .command('list')
     .alias('ls')
-    .description('List the replicated logs with their states, offsets, sizes and readers')
+    .description(
+      'List the replicated logs and stores with their states, offsets, sizes and readers',
+    )
   withCommon(command)
     .addHelpText(
       'after',
@@ -32,7 +35,7 @@ export function registerList(log: Command): void {
     .action((options: CommonOptions) => runCommand(options, (client) => list(client, options)))
 }
 
-type Row = LogStatus & { readonly sizeBytes: number | null }
+type Row = LogStatus & { readonly sizeBytes: number | null; readonly isStore: boolean | null }
 
 function figure(title: string, cell: (row: Row) => string | number | null): Column<Row> {
   return { title, align: 'right', cell: (row) => cell(row) ?? 'unknown' }
@@ -49,12 +52,24 @@ const COLUMNS: readonly Column<Row>[] = [
   figure('size', ({ sizeBytes }) => (sizeBytes === null ? null : formatSize(sizeBytes))),
   figure('readers', ({ readers }) => readers && readers.length),
   figure('lag', ({ readers }) => readers && Math.max(0, ...readers.map(({ lag }) => lag))),
+  {
+    title: 'kind',
+    cell: ({ isStore }) => (isStore === null ? 'unknown' : isStore ? 'store' : 'log'),
+  },
 ]
 
 async function list(client: ClusterClient, { format }: CommonOptions): Promise<void> {
   const found = await listLogs(client)
   const [statuses, sizes] = await Promise.all([statusesOf(client, found), sizesOf(client, found)])
-  const logs = statuses.map((it, index) => ({ ...it, sizeBytes: sizes[index] ?? null }))
+  const kinds = await findStores(
+    client,
+    statuses.flatMap((it) => (it.readers === null ? [] : it.log)),
+  )
+  const logs = statuses.map((it, index) => ({
+    ...it,
+    sizeBytes: sizes[index] ?? null,
+    isStore: kinds.get(it.log) ?? null,
+  }))
   if (logs.some(({ state }) => state === 'unknown')) failPartly()
   if (format === 'json') return printJson({ logs })
   await printTable(COLUMNS, logs)

@@ -1,26 +1,30 @@
 /** Replicated logs. An error's text may quote a change, so only {@link LogCalls} have it. */
 import type { JobValue } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
+import type { Service } from './topics.ts'
 
 export interface LogViews {
   logs: { query: ListQuery; value: Listed<LogRow> }
   log: { query: { log: string }; value: LogDetail }
-  stoppedLogs: { query: object; value: { rows: LogRow[]; unchecked: number } }
+  /** `stores` are those that are nearly full, or in which something is overdue or fails. */
+  stoppedLogs: { query: object; value: { rows: LogRow[]; stores: LogRow[]; unchecked: number } }
 }
 
 export interface LogCalls {
   logChanges: {
-    query: { log: string; from: number | null; limit: number }
+    query: { log: string; from: number | null; before?: number | undefined; limit: number }
     value: {
       cause: string | null
       snapshotCause: string | null
+      /** The last errors of a store. */
+      errors: ReadonlyArray<Pick<StoreWait, 'kind' | 'name'> & { message: string }>
       changes: readonly LogChange[]
       unknown: readonly string[]
     }
   }
   store: {
     query: StoreQuery
-    value: { shown: StoreShown; tooLarge: null } | { shown: null; tooLarge: StoreTooLarge }
+    value: { shown: StoreShown; tooLarge: null } | { shown: null; tooLarge: string }
   }
 }
 
@@ -34,6 +38,35 @@ export interface LogRow {
   end: number | null
   sizeBytes: number | null
   readers: ReadonlyArray<{ name: string; offset: number; lag: number; isLost: boolean }> | null
+  service: Service
+  /** Null until it is known. */
+  isStore: boolean | null
+  /** Null unless it is a store that was read. */
+  store: StoreState | null
+  /** Why it could not be found out whether it is a store, or what waits in it. */
+  unread: string | null
+}
+
+/** Of a large store, the size is that before its last write. The limit is that of the instance which wrote last. */
+export interface StoreState {
+  /** By the node's clock. */
+  readAtMs: number
+  sizeBytes: number | null
+  sizeBytesMax: number | null
+  percentFull: number | null
+  isFilling: boolean
+  waits: readonly StoreWait[]
+  unknown: readonly string[]
+}
+
+export interface StoreWait {
+  kind: 'outbox' | 'timers' | 'inbox'
+  name: string
+  count: number | null
+  /** When the oldest was sent or made, or the first timer is due. */
+  sinceMs: number | null
+  isOverdue: boolean
+  failsSinceMs: number | null
 }
 
 export interface LogDetail extends LogRow {
@@ -66,19 +99,7 @@ export interface StoreQuery {
   limit: number
 }
 
-/** As the store's limit counts them. The limit is that of the instance which wrote last. */
-export interface StoreFill {
-  sizeBytes: number
-  sizeBytesMax: number | null
-}
-
-interface StoreTooLarge {
-  reason: string
-  /** Before its last write. Null if unknown. */
-  fill: StoreFill | null
-}
-
-export interface StoreShown extends StoreFill {
+export interface StoreShown {
   /** By the node's clock. */
   readAtMs: number
   /** The rows include exactly the log's records below this offset. */
@@ -88,7 +109,8 @@ export interface StoreShown extends StoreFill {
   /** Without the messages. */
   rowCount: number
   tables: Listed<StoreTable>
-  outboxes: Listed<StoreOutbox>
+  /** All that can be listed: tables, outboxes and timers. */
+  names: readonly string[]
   found: Listed<StoreRow>
 }
 
@@ -98,10 +120,6 @@ interface StoreTable {
   sizeBytes: number
 }
 
-export interface StoreOutbox extends StoreTable {
-  oldestSentAtMs: number | null
-}
-
 export interface StoreRow {
   table: string
   /** As the command line writes it, and cut if it is long. For a message, its id. */
@@ -109,4 +127,6 @@ export interface StoreRow {
   value: JobValue
   /** Null unless it is a message of an outbox. */
   sentAtMs: number | null
+  /** Null unless it is a timed message. */
+  dueMs: number | null
 }

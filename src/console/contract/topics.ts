@@ -4,6 +4,7 @@ import type { Listed } from './lists.ts'
 export interface TopicOwner {
   kind: 'log' | 'queue'
   name: string
+  isStore: boolean
 }
 
 /**

@@ -22,6 +22,7 @@ import type {
 } from '../../durability/index.ts'
 import type { RegistryLogin } from '../../client/registry/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
+import { StoreWatch } from '../../replicated/inspect/store/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
 import { AllTopics } from './all-topics.ts'
 import { findingsOf } from './findings.ts'
@@ -66,6 +67,7 @@ export class Cluster {
   readonly readings: Shared<AllReadings>
   readonly backup: Shared<GatheredBackup>
   readonly queues: QueueWatches
+  readonly stores: StoreWatch
   readonly #link: UserLink | null
   readonly #shared = new Map<unknown, { client: ClusterClient; answer: Shared<unknown> }>()
 
@@ -80,6 +82,7 @@ export class Cluster {
     this.findings = this.share(2_000, (client) => this.#check(client))
     this.readings = this.share(400, (client) => this.#readAllReplicas(client))
     this.backup = this.share(5_000, (client) => this.#measureBackup(client))
+    this.stores = new StoreWatch(this.#newClient(), 1_000)
     this.queues = new QueueWatches(this.#newClient())
   }
 
@@ -92,7 +95,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     const closed = Array.from(this.#shared.values(), ({ client }) => client.close())
-    await Promise.all([...closed, this.queues.close(), this.#link?.close()])
+    await Promise.all([...closed, this.queues.close(), this.stores.close(), this.#link?.close()])
   }
 
   /** Runs `work` with connections of its own. */

@@ -1,21 +1,39 @@
 import * as v from 'valibot'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
-import { describeStoreRecord, findLostRecords } from '../../store/description/index.ts'
+import { describeStoreRecord, findLostRecords, isUpkeep } from '../../store/description/index.ts'
 import type { LogCalls } from '../contract/index.ts'
 import { natural, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { readingsOf } from '../core/stores.ts'
 
 export const logChanges: Endpoint<LogCalls['logChanges']> = {
-  query: v.object({ log: topicName, from: v.nullable(natural), limit: rowLimit }),
-  async run({ client }, { log, from, limit: count }) {
+  query: v.object({
+    log: topicName,
+    from: v.nullable(natural),
+    before: v.optional(natural),
+    limit: rowLimit,
+  }),
+  async run({ cluster, client }, { log, from, before, limit: count }) {
     const owner = await findLog(client, log)
     const { stop, snapshotFailure, changes, unknown } = await describeLog(client, owner, {
       from,
+      before,
       count,
+      isUpkeep,
       summarize: describeStoreRecord,
       findIgnored: findLostRecords,
     })
+    const waits = (await readingsOf(cluster, [log])).get(log)?.status?.waits ?? []
     return {
+      errors: waits.flatMap(({ kind, name, error }) =>
+        error
+          ? {
+              kind,
+              name,
+              message: error.id ? `Message ${error.id}: ${error.message}` : error.message,
+            }
+          : [],
+      ),
       cause: stop?.message ?? null,
       snapshotCause: snapshotFailure?.message ?? null,
       changes,

@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import { Semaphore } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import { readFillInCluster, readStoreInCluster } from '../../replicated/inspect/store/index.ts'
+import { readStoreInCluster } from '../../replicated/inspect/store/index.ts'
 import { keyText, startOf } from '../../store/description/index.ts'
 import type { ShownRow, StoreContents } from '../../store/description/index.ts'
 import type { LogCalls, StoreQuery, StoreRow, StoreShown } from '../contract/index.ts'
@@ -40,8 +40,7 @@ export const store: Endpoint<LogCalls['store']> = {
         return { shown: show(contents, query, cluster.io.clock.wallMs()), tooLarge: null }
       } catch (error) {
         if (!(error instanceof LogError && error.code === 'TOO_LARGE')) throw error
-        const fill = await readFillInCluster(client, query.log)
-        return { shown: null, tooLarge: { reason: error.message, fill } }
+        return { shown: null, tooLarge: error.message }
       }
     }),
 }
@@ -70,20 +69,25 @@ async function inTurn<T>(context: Context, work: (signal: AbortSignal) => Promis
 }
 
 function show(contents: StoreContents, query: StoreQuery, readAtMs: number): StoreShown {
-  const { tables, outboxes, ...summary } = contents.summarize()
+  const { end, idCount, idBytes, tables } = contents.summarize()
   return {
-    ...summary,
+    end,
+    idCount,
+    idBytes,
     readAtMs,
     rowCount: tables.reduce((sum, { rowCount }) => sum + rowCount, 0),
     tables: firstOf(tables, TABLES_MAX),
-    outboxes: firstOf(outboxes, TABLES_MAX),
+    names: contents.names.slice(0, TABLES_MAX),
     found: search(contents, query),
   }
 }
 
 /** The rows whose keys contain the text. Those with exactly that key come first. */
 function search(contents: StoreContents, query: StoreQuery): StoreShown['found'] {
-  const { table, search: text, limit } = query
+  const { table, search: typed, limit } = query
+  // A key is shown in quotes if it has special characters, and may be searched as it is shown.
+  const isQuoted = /["\\]/.test(typed)
+  const text = unquoted(typed)
   const names = table === '' ? contents.names : [table]
   const valueLength = Math.min(VALUE_LENGTH.max, Math.floor(VALUE_LENGTH.totalMax / limit))
   const found = { rows: [] as StoreRow[], total: 0 }
@@ -92,14 +96,26 @@ function search(contents: StoreContents, query: StoreQuery): StoreShown['found']
   }
   const isExact = ({ key, message }: ShownRow): boolean =>
     text !== '' && (key === text || message?.id === text)
+  const isFound = ({ key, message }: ShownRow): boolean =>
+    matches(key, text) ||
+    (message !== null && matches(message.id, text)) ||
+    (isQuoted && (matches(key, typed) || matches(keyText(key), typed)))
   for (const name of text === '' ? [] : names) {
     const row = contents.rowAt(name, text)
     if (row !== undefined) add(name, row)
   }
   for (const name of names)
-    for (const row of contents.rowsOf(name))
-      if (!isExact(row) && matches(row.key, text)) add(name, row)
+    for (const row of contents.rowsOf(name)) if (!isExact(row) && isFound(row)) add(name, row)
   return found
+}
+
+function unquoted(text: string): string {
+  try {
+    return text.startsWith('"') ? (JSON.parse(text) as string) : text
+  } catch (error) {
+    if (error instanceof SyntaxError) return text
+    throw error
+  }
 }
 
 function rowOf(table: string, { key, text, message }: ShownRow, valueLength: number): StoreRow {
@@ -110,5 +126,6 @@ function rowOf(table: string, { key, text, message }: ShownRow, valueLength: num
     key: `${keyText(keyStart)}${key.length > KEY_LENGTH_MAX ? '…' : ''}`,
     value: { text: start, sizeBytes: Buffer.byteLength(text), isCut: start.length < text.length },
     sentAtMs: message?.sentAtMs ?? null,
+    dueMs: message?.dueMs ?? null,
   }
 }

@@ -4,11 +4,13 @@ import type { Owner } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { describeLog, findLog, sizesOf, statusesOf } from '../../replicated/inspect/index.ts'
 import type { LogStatus } from '../../replicated/inspect/index.ts'
-import type { LogRow, LogViews } from '../contract/index.ts'
+import type { LogRow, LogViews, StoreState } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import { inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Endpoints } from '../core/endpoint.ts'
 import { ownersOf } from '../core/owners.ts'
+import { servicesIn } from '../core/service.ts'
+import { readingsOf } from '../core/stores.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of logs. */
 const CHECKED_MAX = 50
@@ -29,18 +31,19 @@ export const logViews: Endpoints<LogViews> = {
     async run({ cluster, client }, { search, limit, order }) {
       const found = (await allLogs(cluster)).filter(({ name }) => matches(name, search))
       if (order === '-log') found.reverse()
-      const rows = await rowsOf(client, found.slice(0, limit))
-      rows.sort((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state))
+      const rows = await rowsOf(cluster, client, found.slice(0, limit))
+      rows.sort((a, b) => rankOf(a) - rankOf(b))
       return { rows: inOrder(rows, order, BY_COLUMN), total: found.length }
     },
   },
   log: {
     query: v.object({ log: topicName }),
     everyMs: 2_000,
-    async run({ client }, { log }) {
+    async run({ cluster, client }, { log }) {
       const owner = await findLog(client, log)
       const { changes: _, ...found } = await describeLog(client, owner, { from: null, count: 0 })
-      return { ...found, ...withoutTexts(found) }
+      const factsOf = await storeFacts(cluster, [log])
+      return { ...found, ...withoutTexts(found), ...factsOf(log) }
     },
   },
   stoppedLogs: {
@@ -52,9 +55,10 @@ export const logViews: Endpoints<LogViews> = {
 
 async function findStopped(client: ClusterClient, cluster: Cluster) {
   const logs = await allLogs(cluster)
-  const rows = await rowsOf(client, logs.slice(0, CHECKED_MAX))
+  const rows = await rowsOf(cluster, client, logs.slice(0, CHECKED_MAX))
   return {
     rows: rows.filter(({ state }) => state === 'stopped'),
+    stores: rows.filter(({ store }) => store !== null && needsLook(store)),
     unchecked: logs.length - rows.filter(({ state }) => state !== 'unknown').length,
   }
 }
@@ -63,14 +67,52 @@ async function allLogs(cluster: Cluster): Promise<Owner[]> {
   return (await ownersOf(cluster)).filter(({ kind }) => kind === 'log')
 }
 
-async function rowsOf(client: ClusterClient, logs: readonly Owner[]): Promise<LogRow[]> {
+function needsLook({ isFilling, waits }: StoreState): boolean {
+  return isFilling || waits.some((it) => it.isOverdue || it.failsSinceMs !== null)
+}
+
+/** The worst first. */
+function rankOf({ state, store, service }: LogRow): number {
+  const isTroubled = service.offline + service.readOnly > 0 || (store !== null && needsLook(store))
+  return WORST_FIRST.indexOf(state) - (isTroubled ? 0.5 : 0)
+}
+
+async function rowsOf(
+  cluster: Cluster,
+  client: ClusterClient,
+  logs: readonly Owner[],
+): Promise<LogRow[]> {
   if (logs.length === 0) return []
-  const [statuses, sizes] = await Promise.all([statusesOf(client, logs), sizesOf(client, logs)])
+  const [statuses, sizes, factsOf] = await Promise.all([
+    statusesOf(client, logs),
+    sizesOf(client, logs),
+    storeFacts(
+      cluster,
+      logs.map(({ name }) => name),
+    ),
+  ])
   return statuses.map((it, index) => ({
     ...it,
     ...withoutTexts(it),
+    ...factsOf(it.log),
     sizeBytes: sizes[index] ?? null,
   }))
+}
+
+async function storeFacts(cluster: Cluster, logs: readonly string[]) {
+  const [readings, serviceOf] = await Promise.all([readingsOf(cluster, logs), servicesIn(cluster)])
+  return (log: string): Pick<LogRow, 'service' | 'isStore' | 'store' | 'unread'> => {
+    const { status = null, failure = null } = readings.get(log) ?? {}
+    const waits = status?.waits.map(({ kind, name, count, sinceMs, isOverdue, error }) => {
+      return { kind, name, count, sinceMs, isOverdue, failsSinceMs: error?.sinceMs ?? null }
+    })
+    return {
+      service: serviceOf([log, `${log}.meta`]),
+      isStore: readings.has(log) && failure === null ? status !== null : null,
+      store: status && { ...status, waits: waits ?? [] },
+      unread: failure,
+    }
+  }
 }
 
 function withoutTexts({ stop, snapshotFailure }: LogStatus) {

@@ -18,6 +18,7 @@ import { firstOf, inOrder, listQuery, matches, topicName } from '../core/endpoin
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { ownersOf } from '../core/owners.ts'
 import { serviceOf, troubleOf } from '../core/service.ts'
+import { storesIn } from '../core/stores.ts'
 import { ratesOf, sizesOfAll, sizesOfSome } from './topic-sizes.ts'
 import type { Sizes } from './topic-sizes.ts'
 
@@ -142,9 +143,13 @@ async function matching(cluster: Cluster, search: string): Promise<TopicFacts[]>
 }
 
 async function ownersByTopic(cluster: Cluster): Promise<Map<string, TopicOwner>> {
+  const [owners, stores] = await Promise.all([ownersOf(cluster), storesIn(cluster)])
   return new Map(
-    (await ownersOf(cluster)).flatMap(({ kind, name, topics: owned }) =>
-      owned.map((it) => [it.topic, { kind, name }] as const),
+    owners.flatMap(({ kind, name, topics: owned }) =>
+      owned.map(
+        (it) =>
+          [it.topic, { kind, name, isStore: kind === 'log' && stores.get(name) === true }] as const,
+      ),
     ),
   )
 }

@@ -8,6 +8,7 @@ import { checkLoad } from './load-checks.ts'
 import { checkLogs } from './log-checks.ts'
 import { checkRecords } from './record-checks.ts'
 import { checkStalls } from './stall-checks.ts'
+import { checkStores } from './store-checks.ts'
 import { bySeverity } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { checkTopics } from './topic-checks.ts'
@@ -24,6 +25,7 @@ export function diagnose(facts: ClusterFacts): Finding[] {
     ...checkLoad(facts),
     ...checkClients(facts),
     ...checkLogs(facts),
+    ...checkStores(facts),
     ...checkBackup(facts),
     ...(facts.security ? clusterRisks(facts.security, topics, facts.nowMs) : []),
   ].sort(bySeverity)

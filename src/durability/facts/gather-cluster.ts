@@ -21,7 +21,7 @@ import type { LogStatus } from '../../replicated/inspect/index.ts'
 import { SHARED_KEYS } from '../checks/cluster-checks.ts'
 import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
-import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
+import type { BrokerFacts, ClusterFacts, StoreFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
 import { readBackup } from './gather-backup.ts'
 import { gatherIneffective } from './gather-ineffective.ts'
@@ -64,11 +64,13 @@ export async function gatherCluster(
   const { first, second, missing } = await gatherReadings(client, nodes, null)
   for (const [id, why] of missing) unknown.push(`What is on the disk of broker ${id}: ${why}`)
   const exposure = exposureOf(first, second, racksOf(setup), null)
+  const logs = await gatherLogs(client, unknown)
   return {
     ...setup,
     groups: groups ?? [],
     deadLetters: await gatherDeadLetters(client, setup.topics, unknown),
-    logs: await gatherLogs(client, unknown),
+    logs,
+    stores: await gatherStores(client, logs, unknown),
     hanging: hanging ?? [],
     newestMs: newestMs ?? new Map(),
     exposure,
@@ -153,6 +155,29 @@ async function gatherLogs(client: ClusterClient, unknown: string[]): Promise<Log
   for (const { log, state, problem } of logs)
     if (state === 'unknown') unknown.push(`Replicated log ${log}: ${problem}`)
   return logs
+}
+
+async function gatherStores(
+  client: ClusterClient,
+  logs: readonly LogStatus[],
+  unknown: string[],
+): Promise<StoreFacts[]> {
+  const stores: StoreFacts[] = []
+  for (const { log: store } of logs.filter(({ readers }) => readers !== null)) {
+    const { readStoreStatus, waitText } = await import('../../replicated/inspect/store/index.ts')
+    const status = await readStoreStatus(client, store).catch((error: Error) => {
+      if (error.name !== 'LogError') throw error
+      unknown.push(`What waits in ${store}, if it is a store: ${error.message}`)
+    })
+    if (!status) continue
+    unknown.push(...status.unknown.map((reason) => `Store ${store}: ${reason}`))
+    stores.push({
+      ...status,
+      store,
+      waits: status.waits.map((it) => ({ ...it, text: waitText(it) })),
+    })
+  }
+  return stores
 }
 
 /** Leaves out the partitions without a leader or with one of `stuck`, because a request would wait for them. */

@@ -9,7 +9,7 @@ async function read(lateCount: number) {
   const fetchJson = (address: string) => {
     const { port, searchParams } = new URL(address)
     const names = searchParams.getAll('topic')
-    const leader = port === '1' ? { isr: [1, 2], minIsr: 2 } : null
+    const leader = port === '1' ? { isr: [1, 2], minIsr: 2, hasOpenTransaction: false } : null
     const replicas = Array.from({ length: 100 }, (_, index): BriefReplica => {
       const durableEnd = port === '2' && sent.length === 0 && index < lateCount ? 9 : 10
       return [`t${index}`, 0, 0, 0, 10, 10, durableEnd, false, leader]

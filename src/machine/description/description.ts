@@ -14,6 +14,8 @@ import type { GrowthCause } from './growth.ts'
  * once, so an upgrade that the newest snapshot does not list lies near the log's end.
  */
 const UPGRADE_SEARCH_RECORDS = 100
+/** How far back changes are searched among records of upkeep. */
+const CHANGE_SEARCH_RECORDS = 20_000
 const VALUE_BYTES_MAX = 16 * 1024
 
 export interface LogSummary {
@@ -66,6 +68,10 @@ export interface ChangesQuery {
    */
   readonly from: number | null
   readonly count: number
+  /** Without `from`: shows the last changes before this offset. */
+  readonly before?: number | undefined
+  /** Without `from`, the records for which this is true are left out, and others shown instead. */
+  readonly isUpkeep?: ((record: LogRecord) => boolean) | undefined
   /** Says in words what a change does. Null if it does not know the format. */
   readonly summarize?: (record: LogRecord) => string | null
   /** The offsets of the shown changes that their own format says do not count. Rejects with LogError. */
@@ -89,8 +95,9 @@ export interface RecordSource {
 export async function describeRecords(
   source: RecordSource,
   { start, end, stop }: LogSummary,
-  { from, count, summarize, findIgnored }: ChangesQuery,
+  query: ChangesQuery,
 ): Promise<Pick<LogDescription, 'version' | 'changes' | 'unknown'>> {
+  const { from, count, before = end, summarize, findIgnored } = query
   const unknown = new Set<string>()
   const noteUnknown = (error: unknown): null => {
     if (!(error instanceof LogError)) throw error
@@ -98,9 +105,19 @@ export async function describeRecords(
     return null
   }
   const upgrades = await findUpgrades(source, start, end).catch(noteUnknown)
-  const wanted = from ?? Math.min(end, (stop?.offset ?? end) + 1) - count
-  const first = Math.min(end, Math.max(start, wanted))
-  const shown = { start: first, end: Math.min(end, first + count) }
+  const lastEnd = Math.min(end, before, (stop?.offset ?? end) + 1)
+  const first = Math.min(end, Math.max(start, from ?? lastEnd - count))
+  const shown = {
+    start: first,
+    end: Math.min(from === null ? Math.max(lastEnd, first) : end, first + count),
+  }
+  const isLeftOut = (record: LogRecord): boolean =>
+    from === null && record.offset !== stop?.offset && query.isUpkeep?.(record) === true
+  if (from === null && query.isUpkeep !== undefined) {
+    const floor = Math.max(start, shown.end - CHANGE_SEARCH_RECORDS)
+    const found = firstOfLast(source, count, floor, shown.end, isLeftOut)
+    shown.start = (await found.catch(noteUnknown)) ?? first
+  }
   const version = upgrades && versionAt(upgrades, end)
   const ignored =
     version === null
@@ -109,6 +126,7 @@ export async function describeRecords(
   const changes: ChangeRow[] = []
   try {
     for await (const record of source.records(shown.start, shown.end)) {
+      if (isLeftOut(record)) continue
       const row = rowOf(record, upgrades ?? [])
       const summary = row.kind === 'change' ? summarize?.(record) : null
       const kind = ignored?.has(row.offset) ? 'ignored' : row.kind
@@ -118,6 +136,26 @@ export async function describeRecords(
     noteUnknown(error)
   }
   return { version, changes, unknown: [...unknown] }
+}
+
+/** Where the last `count` records between these offsets begin that are not left out. */
+async function firstOfLast(
+  source: RecordSource,
+  count: number,
+  floor: number,
+  offsetEnd: number,
+  isLeftOut: (record: LogRecord) => boolean,
+): Promise<number> {
+  let offsets: number[] = []
+  for (let to = offsetEnd, width = count; offsets.length < count && to > floor; width *= 4) {
+    const from = Math.max(floor, to - width)
+    const found: number[] = []
+    for await (const record of source.records(from, to))
+      if (!isLeftOut(record)) found.push(record.offset)
+    offsets = [...found, ...offsets].slice(-count)
+    to = from
+  }
+  return offsets[0] ?? offsetEnd
 }
 
 async function findUpgrades(source: RecordSource, start: number, end: number): Promise<Upgrade[]> {

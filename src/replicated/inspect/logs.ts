@@ -19,7 +19,7 @@ import { describeState } from '../storage/header.ts'
 import { inspectLog } from './inspected-log.ts'
 import type { InspectedLog } from './inspected-log.ts'
 
-const LOGS_AT_ONCE = 10
+export const LOGS_AT_ONCE = 10
 
 /** `ok` does not say that a program has the log open: the cluster cannot know that. */
 type LogState = 'ok' | 'stopped' | 'diverged' | 'moved' | 'incomplete' | 'unknown'

@@ -1,7 +1,10 @@
-/** What the commands and the console show of a store. No library loads this. */
+/** What the commands, the console and the metrics show of a store. No library loads this. */
+export { readBacklog } from './backlog.ts'
 export type { RowRange, ShownRow, StoreContents, StoreSummary } from './contents.ts'
 export { loadStore } from './load.ts'
-export type { LoadLimits } from './load.ts'
+export type { LoadLimits, StoreSource } from './load.ts'
 export { findLostRecords } from './lost-records.ts'
 export { keyText, startOf } from './row-text.ts'
-export { describeStoreRecord, fillOf, isStoreVersion } from './store-records.ts'
+export { describeStoreRecord, isOfStore, isStoreVersion, isUpkeep } from './store-records.ts'
+export { isOverdue, waitText } from './waits.ts'
+export type { StoreBacklog, Wait } from './waits.ts'

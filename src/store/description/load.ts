@@ -37,14 +37,29 @@ export interface LoadLimits {
  * Rejects with the signal's reason, the source's errors, and LogError TOO_LARGE (above a limit),
  * UNSUITABLE (it is no store), OUTDATED and CORRUPT.
  */
-export async function loadStore(source: StoreSource, limits: LoadLimits): Promise<StoreContents> {
+export function loadStore(source: StoreSource, limits: LoadLimits): Promise<StoreContents> {
+  return untilNotTrimmed(() => new Loading(source, limits).run())
+}
+
+/** Reads again if the records after the snapshot were deleted meanwhile. */
+export async function untilNotTrimmed<T>(read: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await new Loading(source, limits).run()
+      return await read()
     } catch (error) {
       if (!isDeleted(error) || attempt === ATTEMPTS_MAX) throw error
     }
   }
+}
+
+/** What the writer of this record has noted. Null if it is gone, or has no note. */
+export async function fillAt(source: StoreSource, offset: number) {
+  try {
+    for await (const record of source.records(offset)) return fillOf(record)
+  } catch (error) {
+    if (!isDeleted(error)) throw error
+  }
+  return null
 }
 
 class Loading {
@@ -78,7 +93,8 @@ class Loading {
     }
     if (!isStoreVersion(applied.version)) throw this.#noStore()
     const state = applied.state as StoreState
-    return new StoreContents(state, applied.end, await this.#limitNamedAt(state.revision))
+    const fill = await fillAt(this.#source, state.revision)
+    return new StoreContents(state, applied.end, fill?.sizeBytesMax ?? null)
   }
 
   async #loadSnapshot(): Promise<void> {
@@ -96,17 +112,6 @@ class Loading {
     })
     if (snapshot === null) return
     this.#change(`the snapshot at offset ${snapshot.offset}`, () => this.#applied.load(snapshot))
-  }
-
-  /** The `sizeBytesMax` of the instance that wrote this record. */
-  async #limitNamedAt(offset: number): Promise<number | null> {
-    try {
-      for await (const record of this.#source.records(offset))
-        return fillOf(record)?.sizeBytesMax ?? null
-    } catch (error) {
-      if (!isDeleted(error)) throw error
-    }
-    return null
   }
 
   #checkState({ sizeBytes }: StoreState): void {

@@ -1,12 +1,31 @@
 /** Says what a store's records do. Their JSON begins with hashes, which tell a person nothing. */
+import { isoTime } from '../../base/index.ts'
+import { parseObject, upgradeOf, versionOf } from '../../machine/index.ts'
 import type { LogRecord } from '../../machine/index.ts'
-import { parseRecord, STORE_VERSIONS } from '../format.ts'
-import type { ParsedTransaction } from '../format.ts'
-import { DONE_TABLE, outboxOf, parseMessageKey, SEQUENCES_TABLE } from '../outbox/format.ts'
+import { ERRORS_TABLE, parseRecord, STORE_VERSIONS } from '../format.ts'
+import type { ParsedTransaction, StoredError } from '../format.ts'
+import type { Position } from '../inbox/format.ts'
+import type { Envelope } from '../outbox/envelope.ts'
+import { DONE_TABLE, dueMsOf, parseMessageKey } from '../outbox/format.ts'
 import { isStoreRecord } from '../revisions.ts'
+import { withoutStack } from './waits.ts'
 
 export function isStoreVersion(version: number | null): boolean {
   return version !== null && version >= STORE_VERSIONS.first
+}
+
+/** Whether a log that ends with this record is a store. Throws LogError CORRUPT. */
+export function isOfStore(record: LogRecord): boolean {
+  return isStoreVersion(upgradeOf(record)?.version ?? versionOf(record))
+}
+
+/** True for a store's record that no transaction is in: a lease, a turn, or the ageing of ids. */
+export function isUpkeep(record: LogRecord): boolean {
+  if (!isStoreRecord(record)) return false
+  const { transactions, storeId, dropAnswers, writer } = parseObject(
+    String(record.value),
+  ) as Partial<ReturnType<typeof parseRecord>>
+  return writer !== undefined && transactions === undefined && storeId === undefined && !dropAnswers
 }
 
 /** A line for each transaction. Null unless it is a record of a store. */
@@ -38,19 +57,38 @@ export function fillOf(record: LogRecord): { sizeBytes: number; sizeBytesMax: nu
 function describeTransaction({ writes = [], events = [], refusal }: ParsedTransaction): string {
   const { stringify } = JSON
   if (refusal !== undefined) return `refuse ${stringify(refusal)}`
-  const rows = writes.filter(([table]) => table !== SEQUENCES_TABLE).map(describeWrite)
-  return [...rows, ...events.map((it) => `emit ${stringify(it)}`)].join(', ') || '(only an answer)'
+  const rows = writes.flatMap((it) => describeWrite(it) ?? [])
+  return (
+    [...rows, ...events.map((it) => `emit ${stringify(it)}`)].join(', ') ||
+    (writes.length > 0 ? '(a note of its own)' : '(only an answer)')
+  )
 }
 
+/** Null for what the store only notes for itself. */
 function describeWrite([table, key, value]: NonNullable<ParsedTransaction['writes']>[number]) {
   const text = JSON.stringify(value) as string | undefined
+  const isGone = text === undefined
   if (table === DONE_TABLE) return `(the outbox ${key} needs a done from now on)`
-  const outbox = outboxOf(table)
-  if (outbox === null)
-    return text === undefined
+  if (table === ERRORS_TABLE)
+    return isGone
+      ? `(${key} fails no more)`
+      : `(${key} fails: ${withoutStack((value as StoredError).message)})`
+  const [prefix, name] = table.split(':')
+  if (name === undefined)
+    return isGone
       ? `delete ${table} ${JSON.stringify(key)}`
       : `set ${table} ${JSON.stringify(key)} ${text}`
+  if (prefix === 'inbox')
+    return isGone
+      ? null
+      : `(inbox ${name} goes on in partition ${key} at ${(value as Position).offset})`
+  if (prefix === 'timer-ids') return isGone ? `end timer ${name} ${key}` : null
+  if (prefix === 'timers') {
+    const { id, ...rest } = (value ?? {}) as Envelope
+    return isGone ? null : `send ${name} ${id} at ${isoTime(dueMsOf(key))} ${JSON.stringify(rest)}`
+  }
+  if (prefix !== 'outbox' && prefix !== 'envelopes') return null
   const { id } = parseMessageKey(key)
   // The log does not say whether a message was handled or discarded.
-  return text === undefined ? `remove ${outbox} ${id}` : `send ${outbox} ${id} ${text}`
+  return isGone ? `remove ${name} ${id}` : `send ${name} ${id} ${text}`
 }

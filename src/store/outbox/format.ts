@@ -76,11 +76,6 @@ export function isMessageTable(table: string): boolean {
   return /^(outbox|envelopes|timers):/.test(table)
 }
 
-/** The outbox whose plain messages a table has, or null for any other table. */
-export function outboxOf(table: string): string | null {
-  return table.startsWith(TABLE_PREFIX) ? table.slice(TABLE_PREFIX.length) : null
-}
-
 /** False for the tables in which the store keeps outboxes and inboxes. */
 export function isProgramTable(table: string): boolean {
   return !table.includes(':')

@@ -43,7 +43,8 @@ const CALLS = [
     stalledGroups: 'running groups that need somebody to act, and job queues with dead letters',
     logs: 'the replicated logs with their states, offsets, sizes and readers',
     log: 'one replicated log, with its version and snapshots',
-    stoppedLogs: 'the replicated logs whose state machines have stopped',
+    stoppedLogs:
+      'the replicated logs whose state machines have stopped, and the stores that need a look',
     jobQueues: 'the job queues with their counts and rates',
     jobQueue: "one job queue's counts, rates and workers",
     pastLag: "a group's lag in the last hour",

@@ -81,6 +81,11 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/machine-metrics.ts'],
   },
   {
+    title: 'Stores',
+    text: "On the broker that leads the store's topic, also while no instance runs. The broker reads a store after a scrape, at most every 10 s, and a large one only every few minutes. With a store of 50 MB, that adds about 100 MB to its memory. In a secured cluster it uses its own login, which needs READ on the store's and its inboxes' topics. `kind` is `outbox`, `timers` or `inbox`. A broker reports 200 logs, and the 100 oldest waits of each.",
+    files: ['node/store-metrics.ts'],
+  },
+  {
     title: 'Requests and connections',
     text: 'On every node.',
     files: ['server/metrics/request-metrics.ts', 'server/kafka-server.ts'],

@@ -35,7 +35,15 @@ export function register(store: Command): void {
 
 /** The value's JSON is passed on as it is stored. */
 export function rowAsJson({ key, text, message }: ShownRow, table?: string): string {
-  const head = JSON.stringify({ table, key, id: message?.id, sequence: message?.sequence })
+  const head = JSON.stringify({
+    table,
+    key,
+    id: message?.id,
+    sequence: message?.sequence,
+    dueMs: message?.dueMs,
+    messageKey: message?.key,
+    headers: message?.headers,
+  })
   return `${head.slice(0, -1)},"value":${text}}`
 }
 

@@ -16,7 +16,7 @@ import { UsageError } from '../../failure.ts'
 import { writeOut } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
 import { rowAsJson } from './export.ts'
-import { noRowsText, readStore, STORE_HELP } from './read.ts'
+import { noRowsText, readStore, STORE_HELP, summarizeStore } from './read.ts'
 import { printSummary } from './summary.ts'
 
 interface ListOptions extends CommonOptions, RowRange {
@@ -34,6 +34,10 @@ const SENT: Column<ShownRow> = {
   title: 'sent',
   cell: (it) => it.message && isoTime(it.message.sentAtMs),
 }
+const TIMER: readonly Column<ShownRow>[] = [
+  { title: 'id', cell: (it) => it.message?.id ?? '' },
+  { title: 'due', cell: (it) => isoTime(it.message?.dueMs ?? -1) },
+]
 const VALUE: Column<ShownRow> = { title: 'value', cell: ({ text }) => excerpt(text, VALUE_CHARS) }
 
 export function register(store: Command): void {
@@ -41,10 +45,13 @@ export function register(store: Command): void {
     .command('list')
     .alias('ls')
     .description(
-      "List a store's tables and outboxes, or the rows of one in the order of their keys",
+      "List a store's tables and what waits in it, or the rows of one in the order of their keys",
     )
     .argument('<store>', STORE_HELP)
-    .argument('[table]', 'the table or outbox whose rows to list')
+    .argument(
+      '[table]',
+      "the table or outbox whose rows to list; timers:NAME for an outbox's timed messages",
+    )
     .option('--prefix <text>', 'only the keys that begin with this')
     .option('--after <key>', 'only the keys after this one')
     .option('--before <key>', 'only the keys before this one')
@@ -67,10 +74,10 @@ export function register(store: Command): void {
     .action((name: string, table: string | undefined, options: ListOptions) =>
       tellingFailure(options, async () => {
         checkOptions(table, options)
-        const contents = await readStore(name, options)
-        if (table !== undefined) await listRows(contents, table, options)
-        else if (options.format === 'json') printJson(contents.summarize())
-        else await printSummary(contents.summarize())
+        if (table !== undefined) return listRows(await readStore(name, options), table, options)
+        const summary = await summarizeStore(name, options)
+        if (options.format === 'json') printJson(summary)
+        else await printSummary(summary)
       }),
     )
 }
@@ -92,7 +99,8 @@ async function listRows(contents: StoreContents, table: string, options: ListOpt
   const hasMore = rows.splice(limit).length > 0
   if (!contents.names.includes(table)) note(noRowsText(contents, table))
   if (options.format === 'json') return printAsJson(rows, hasMore)
-  await printTable(contents.isOutbox(table) ? [KEY, SENT, VALUE] : [KEY, VALUE], rows)
+  const ofMessage = rows[0]?.message?.dueMs === undefined ? [KEY, SENT] : TIMER
+  await printTable([...(contents.isOutbox(table) ? ofMessage : [KEY]), VALUE], rows)
   const last = excerpt(keyText(rows.at(-1)?.key ?? ''), KEY_CHARS)
   const next = options.reverse ? '--before' : '--after'
   if (hasMore) note(`more rows follow ${last}. Use ${next}, --limit or 'highwater store export'`)

@@ -3,9 +3,9 @@ import { someOf } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { readStoreInDirectory } from '../../../embedded/description/index.ts'
 import { nodeIo } from '../../../io/index.ts'
-import { readStoreInCluster } from '../../../replicated/inspect/store/index.ts'
-import type { LoadLimits, StoreContents } from '../../../store/description/index.ts'
-import { useClient } from '../../command-kit.ts'
+import { readStoreInCluster, withInboxLags } from '../../../replicated/inspect/store/index.ts'
+import type { LoadLimits, StoreContents, StoreSummary } from '../../../store/description/index.ts'
+import { note, useClient } from '../../command-kit.ts'
 import type { ClusterOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import { directoryOf } from '../log-argument.ts'
@@ -28,6 +28,26 @@ export function readInDirectory(path: string): Promise<StoreContents> {
 
 export function readInCluster(client: ClusterClient, name: string): Promise<StoreContents> {
   return readStoreInCluster(client, name, NO_LIMITS)
+}
+
+/** With what is unread in the topics of its inboxes. */
+export async function summarizeInCluster(
+  client: ClusterClient,
+  name: string,
+): Promise<StoreSummary> {
+  const summary = (await readInCluster(client, name)).summarize()
+  const { waits, unknown } = await withInboxLags(client, summary.waits)
+  for (const reason of unknown) note(oneLine(reason))
+  return { ...summary, waits }
+}
+
+export async function summarizeStore(
+  store: string,
+  options: ClusterOptions,
+): Promise<StoreSummary> {
+  const path = directoryOf(store)
+  if (path !== null) return (await readInDirectory(path)).summarize()
+  return useClient(options, (client) => summarizeInCluster(client, store))
 }
 
 /** A store does not know its empty tables, so it cannot tell one from a misspelt name. */

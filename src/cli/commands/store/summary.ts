@@ -1,4 +1,4 @@
-/** Prints how full a store is, its tables and its outboxes. */
+/** Prints how full a store is, its tables, and what waits in it. */
 import { counted, formatSize, isoTime } from '../../../base/index.ts'
 import type { StoreSummary } from '../../../store/description/index.ts'
 import { printTable, printText } from '../../command-kit.ts'
@@ -17,8 +17,29 @@ const OUTBOXES: readonly Column<StoreSummary['outboxes'][number]>[] = [
   { title: 'oldest', cell: ({ oldestSentAtMs }) => isoTime(oldestSentAtMs ?? -1) },
 ]
 
+type Wait = StoreSummary['waits'][number]
+
+const TIMERS: readonly Column<Wait>[] = [
+  { title: 'outbox', cell: ({ name }) => name },
+  { title: 'waiting', align: 'right', cell: ({ count }) => count },
+  { title: 'first due', cell: ({ sinceMs }) => isoTime(sinceMs ?? -1) },
+]
+
+const INBOXES: readonly Column<Wait>[] = [
+  { title: 'topic', cell: ({ name }) => name },
+  { title: 'unread', align: 'right', cell: ({ count }) => count ?? 'unknown' },
+  { title: 'oldest', cell: ({ sinceMs }) => isoTime(sinceMs ?? -1) },
+]
+
+const ERRORS: readonly Column<Wait>[] = [
+  { title: 'of', cell: ({ kind, name }) => `${kind} ${name}` },
+  { title: 'since', cell: ({ error }) => isoTime(error?.sinceMs ?? -1) },
+  { title: 'message', cell: ({ error }) => error?.id ?? '-' },
+  { title: 'error', cell: ({ error }) => error?.message ?? '' },
+]
+
 export async function printSummary(summary: StoreSummary): Promise<void> {
-  const { sizeBytes, sizeBytesMax, idCount, idBytes, tables, outboxes } = summary
+  const { sizeBytes, sizeBytesMax, idCount, idBytes, tables, outboxes, waits } = summary
   const level =
     sizeBytesMax === null
       ? 'Its sizeBytesMax is unknown'
@@ -28,7 +49,23 @@ export async function printSummary(summary: StoreSummary): Promise<void> {
   )
   printText(`\nTables:${tables.length === 0 ? ' none has rows' : ''}`)
   if (tables.length > 0) await printTable(TABLES, tables)
-  if (outboxes.length === 0) return
-  printText('\nOutboxes:')
-  await printTable(OUTBOXES, outboxes)
+  await printUnlessEmpty('Outboxes', OUTBOXES, outboxes)
+  const ofKind = Map.groupBy(waits, ({ kind }) => kind)
+  await printUnlessEmpty('Timers', TIMERS, ofKind.get('timers'))
+  await printUnlessEmpty('Inboxes', INBOXES, ofKind.get('inbox'))
+  await printUnlessEmpty(
+    'Last errors',
+    ERRORS,
+    waits.filter(({ error }) => error !== null),
+  )
+}
+
+async function printUnlessEmpty<Row>(
+  title: string,
+  columns: readonly Column<Row>[],
+  rows: readonly Row[] = [],
+) {
+  if (rows.length === 0) return
+  printText(`\n${title}:`)
+  await printTable(columns, rows)
 }

@@ -1,2 +1,6 @@
-/** A store's rows. Not in `../index.ts`, which nodes and job queues load too. */
-export { readFillInCluster, readStoreInCluster } from './read-store.ts'
+/** A store's rows, and what waits in it. Not in `../index.ts`, which nodes and job queues load too. */
+export { waitText } from '../../../store/description/index.ts'
+export { withInboxLags } from './inbox-lag.ts'
+export { findStores, readStoreInCluster } from './read-store.ts'
+export { readStoreStatus, StoreWatch } from './status.ts'
+export type { StoreReading, StoreStatus } from './status.ts'

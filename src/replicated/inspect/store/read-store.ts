@@ -1,16 +1,16 @@
+import { slices } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { LogError } from '../../../log/index.ts'
-import { fillOf, loadStore } from '../../../store/description/index.ts'
-import type { LoadLimits, StoreContents } from '../../../store/description/index.ts'
+import { isOfStore, isStoreVersion, loadStore } from '../../../store/description/index.ts'
+import type { LoadLimits, StoreContents, StoreSource } from '../../../store/description/index.ts'
 import { recordsOf } from '../../partition/reader.ts'
 import { sync } from '../../partition/sync.ts'
 import { inspectLog } from '../inspected-log.ts'
-import { findLog, incomplete, stateOf } from '../logs.ts'
+import type { InspectedLog } from '../inspected-log.ts'
+import { findLog, incomplete, LOGS_AT_ONCE, stateOf } from '../logs.ts'
 
 /** Small, because all batches of a response are decompressed at once. */
 const FETCH_BYTES = 128 * 1024
-/** Records that renew a lease have no fill level, and while a handler fails they are the only ones. */
-const FILL_SEARCH = { stepRecords: 10, recordsMax: 300 }
 
 /**
  * The rows after every transaction that was answered before the call. It writes nothing, and needs
@@ -23,36 +23,46 @@ export async function readStoreInCluster(
 ): Promise<StoreContents> {
   const { isWhole } = await findLog(client, name)
   if (!isWhole) throw new LogError('UNSUITABLE', incomplete(name))
-  return inspectLog(client, name, (log) => {
-    const { records, snapshots } = log
-    const { state, problem } = stateOf(name, log)
-    // What a move has left behind is out of date, and what it has brought so far is not all.
-    if (state === 'moved' || state === 'incomplete') throw new LogError('UNSUITABLE', `${problem}`)
-    return loadStore(
-      {
-        name: `'${name}'`,
-        clock: client.io.clock,
-        newestSnapshot: (reader) => snapshots.load(reader),
-        async *records(offset) {
-          await sync(records)
-          yield* recordsOf(records, offset, records.end, FETCH_BYTES)
-        },
-      },
-      limits,
-    )
-  })
+  return inspectLog(client, name, (log) => loadStore(sourceOf(name, log), limits))
 }
 
-/** How full a store was before its last write. It loads no row. Null if unknown. Rejects with LogError. */
-export function readFillInCluster(client: ClusterClient, name: string) {
-  return inspectLog(client, name, async ({ records }) => {
-    const start = Math.max(records.start, records.end - FILL_SEARCH.recordsMax)
-    let fill: ReturnType<typeof fillOf> = null
-    for (let { end } = records; fill === null && end > start; end -= FILL_SEARCH.stepRecords) {
-      const first = Math.max(start, end - FILL_SEARCH.stepRecords)
-      for await (const record of recordsOf(records, first, end, FETCH_BYTES))
-        fill = fillOf(record) ?? fill
+/** By name, whether each log is a store. It reads one record of each, and leaves out a log that it cannot read. */
+export async function findStores(
+  client: ClusterClient,
+  names: readonly string[],
+): Promise<Map<string, boolean>> {
+  const found = new Map<string, boolean>()
+  const look = async (name: string): Promise<void> => {
+    try {
+      found.set(name, await inspectLog(client, name, holdsStore))
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
     }
-    return fill
-  })
+  }
+  for (const some of slices(names, LOGS_AT_ONCE)) await Promise.all(some.map(look))
+  return found
+}
+
+export async function holdsStore(log: InspectedLog): Promise<boolean> {
+  const { start, end } = log.records
+  if (start < end)
+    for await (const record of recordsOf(log.records, end - 1, end, 1)) return isOfStore(record)
+  return isStoreVersion((await log.describe({ from: null, count: 0 })).version)
+}
+
+/** Throws LogError UNSUITABLE. */
+export function sourceOf(name: string, log: InspectedLog): StoreSource {
+  const { records, snapshots } = log
+  const { state, problem } = stateOf(name, log)
+  // What a move has left behind is out of date, and what it has brought so far is not all.
+  if (state === 'moved' || state === 'incomplete') throw new LogError('UNSUITABLE', `${problem}`)
+  return {
+    name: `'${name}'`,
+    clock: records.client.io.clock,
+    newestSnapshot: (reader) => snapshots.load(reader),
+    async *records(offset) {
+      await sync(records)
+      yield* recordsOf(records, offset, records.end, FETCH_BYTES)
+    },
+  }
 }

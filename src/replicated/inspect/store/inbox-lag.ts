@@ -1,0 +1,96 @@
+/** Asks the topics of a store's inboxes what is unread. */
+import { partitionName, slices } from '../../../base/index.ts'
+import { batchesOf, fetchOnce, isUnreadable } from '../../../client/consumer/index.ts'
+import { checkError, nullOnError } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { listStartAndEndOffsets } from '../../../client/offsets/index.ts'
+import type { Wait } from '../../../store/description/index.ts'
+
+/** The time of the oldest record is taken from so many partitions: those that are furthest behind. */
+const DATED_MAX = 100
+const FETCHES = { atOnce: 10, bytes: 16 * 1024, perPartitionMax: 10 }
+
+interface Unread {
+  readonly topic: string
+  readonly partition: number
+  readonly leaderId: number
+  readonly from: number
+  readonly to: number
+}
+
+/** Fills in `count` and `sinceMs` of each inbox. What cannot be found out stays null, and is named in `unknown`. */
+export async function withInboxLags(
+  client: ClusterClient,
+  waits: readonly Wait[],
+): Promise<{ waits: Wait[]; unknown: string[] }> {
+  const unknown: string[] = []
+  const measured: Wait[] = []
+  for (const wait of waits) {
+    const onMissing = ({ message }: { message: string }): void =>
+      void unknown.push(`What waits in the inbox '${wait.name}': ${message}`)
+    const lag = wait.positions && (await nullOnError(lagOf(client, wait, onMissing), onMissing))
+    measured.push({ ...wait, ...lag })
+  }
+  return { waits: measured, unknown }
+}
+
+async function lagOf(
+  client: ClusterClient,
+  { name: topic, positions = [] }: Wait,
+  onMissing: (reason: { message: string }) => void,
+): Promise<Pick<Wait, 'count' | 'sinceMs'> | null> {
+  const [found] = (await client.metadata([topic])).topics
+  checkError(found?.errorCode ?? -1, `describe topic '${topic}'`)
+  if (found === undefined || positions.some(({ topicId }) => topicId !== found.topicId)) {
+    onMissing({ message: "the topic was created again. 'highwater store seek' sets new positions" })
+    return null
+  }
+  const partitions = found.partitions.map((it) => ({ ...it, topic, partition: it.partitionIndex }))
+  const ends = await listStartAndEndOffsets(client, partitions, 'read_committed')
+  const offsets = new Map(positions.map((it) => [it.partition, it.offset]))
+  const unread = partitions
+    .map((it): Unread => {
+      const { start = 0, end = 0 } = ends.get(partitionName(it)) ?? {}
+      return { ...it, from: Math.max(start, offsets.get(it.partition) ?? 0), to: end }
+    })
+    .filter(({ from, to }) => from < to)
+    .sort((a, b) => b.to - b.from - (a.to - a.from))
+  let count = unread.reduce((sum, { from, to }) => sum + to - from, 0)
+  const times: number[] = []
+  const date = async (range: Unread): Promise<void> => {
+    const { offset, timestampMs } = await firstRecord(client, range)
+    count -= offset - range.from
+    if (timestampMs >= 0) times.push(timestampMs)
+  }
+  for (const some of slices(unread.slice(0, DATED_MAX), FETCHES.atOnce))
+    if ((await nullOnError(Promise.all(some.map(date)), onMissing)) === null) break
+  return { count, sinceMs: times.length === 0 ? null : Math.min(...times) }
+}
+
+/** Passes over markers and aborted records. The time is -1 if it finds none that it can read. */
+async function firstRecord(client: ClusterClient, range: Unread) {
+  const node = await client.node(range.leaderId)
+  let position = range.from
+  for (let count = 0; count < FETCHES.perPartitionMax && position < range.to; count++) {
+    const answer = await fetchOnce(
+      node,
+      [{ ...range, position }],
+      'read_committed',
+      FETCHES.bytes,
+      0,
+    )
+    const [fetched] = answer.partitions
+    if (fetched === undefined) break
+    checkError(fetched.errorCode, `read ${partitionName(range)}`)
+    try {
+      for (const { records, offsetEnd } of batchesOf(fetched, position, range.leaderId)) {
+        for (const { offset, timestampMs } of records) return { offset, timestampMs }
+        position = offsetEnd
+      }
+    } catch (error) {
+      if (!isUnreadable(error)) throw error
+      break
+    }
+  }
+  return { offset: Math.min(position, range.to), timestampMs: -1 }
+}

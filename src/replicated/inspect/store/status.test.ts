@@ -1,0 +1,124 @@
+/** What waits in a store while no instance runs, as the doctor and a node's metrics see it. */
+import { expect, test } from 'vitest'
+import { createTopic } from '../../../client/admin/index.ts'
+import { diagnose, gatherCluster } from '../../../durability/index.ts'
+import { QueueWorld } from '../../../queue/queue-world.fixture.ts'
+import type { Outbox } from '../../../store/index.ts'
+import { openReplicatedStore } from '../../index.ts'
+import { readStoreInCluster, readStoreStatus } from './index.ts'
+
+type Tables = { rows: string; mails: Outbox<number>; renewals: Outbox<number> }
+
+const HOUR_MS = 3_600_000
+const NO_LIMITS = { sizeBytesMax: Infinity, replayBytesMax: Infinity, advice: '' }
+
+function inWorld(check: (world: QueueWorld) => Promise<void>, nodeCount = 1) {
+  return (): Promise<void> => {
+    const world = new QueueWorld()
+    return world.run(async () => {
+      for (let id = 1; id <= nodeCount; id++)
+        await world.start(id, { 'http.listener': '127.0.0.1:9644' })
+      await createTopic(world.client(), { name: 'usage', partitions: 1 })
+      await check(world)
+    })
+  }
+}
+
+function openBilling(world: QueueWorld) {
+  return openReplicatedStore<Tables>(world.client(), 'billing', {
+    tables: ['rows'],
+    outboxes: { mails: {}, renewals: {} },
+    inboxes: {
+      usage(_, { value }) {
+        if (String(value) === 'bad') throw new Error('no such meter')
+      },
+    },
+    snapshotBytes: Infinity,
+    onEvent() {},
+  })
+}
+
+/** Leaves two messages, a timer, and an inbox that fails on the first of two records, five minutes old. */
+async function leaveWaiting(world: QueueWorld): Promise<void> {
+  const billing = await openBilling(world)
+  await billing.transact((tx) => {
+    tx.send('mails', 1)
+    tx.send('mails', 2, { key: 'ada' })
+    tx.send('renewals', 3, { at: world.io.clock.wallMs() + HOUR_MS })
+  })
+  for (const value of ['good', 'bad', 'good']) await world.produce('usage', value)
+  await world.sleep(10_000)
+  await billing.close()
+  await world.sleep(290_000)
+}
+
+test(
+  'the doctor names what waits, since when, and the last error',
+  inWorld(async (world) => {
+    await leaveWaiting(world)
+    const findings = diagnose(await gatherCluster(world.client(), null))
+    const evidenceOf = (name: string) => findings.find(({ check }) => check === name)?.evidence
+    expect(evidenceOf('store-overdue')).toEqual([
+      expect.stringMatching(/^billing: 2 messages in the outbox 'mails', the oldest of \d{4}-/),
+      expect.stringMatching(/2 unread records in the inbox 'usage'.*Fails since.*no such meter$/),
+    ])
+    expect(evidenceOf('store-waiting')).toEqual([
+      expect.stringContaining("1 timed message in the outbox 'renewals', the first due at"),
+    ])
+  }),
+)
+
+test.for([1, 2])('a scrape on %i nodes shows what waits, and follows the store', (nodeCount) =>
+  inWorld(async (world) => {
+    await leaveWaiting(world)
+    const scrape = async () => {
+      const texts = [1, 2]
+        .slice(0, nodeCount)
+        .map(async (id) => (await world.node(id).get('/metrics'))?.text())
+      const lines = (await Promise.all(texts)).join('\n').split('\n')
+      await world.sleep(15_000)
+      return lines.filter((it) => it.startsWith('highwater_store_')).join('\n')
+    }
+    await scrape()
+    const text = await scrape()
+    expect(text).toContain('waiting{store="billing",kind="outbox",name="mails"} 2')
+    expect(text).toContain('waiting{store="billing",kind="inbox",name="usage"} 2')
+    expect(text).toMatch(/oldest_wait_seconds{store="billing",kind="inbox",name="usage"} 3\d\d/)
+    expect(text).toContain('oldest_wait_seconds{store="billing",kind="timers",name="renewals"} 0')
+    expect(text).toMatch(/failing_seconds{store="billing",kind="inbox",name="usage"} [23]\d\d/)
+    await (await openBilling(world)).transact((tx) => tx.send('mails', 4))
+    await scrape()
+    expect(await scrape()).toContain('kind="outbox",name="mails"} 3')
+  }, nodeCount)(),
+)
+
+test(
+  'a store that is too large to load has the same figures, with and without a snapshot',
+  inWorld(async (world) => {
+    await leaveWaiting(world)
+    const billing = await openBilling(world)
+    const send = (options = {}) => billing.transact((tx) => tx.send('mails', 5, options))
+    const compare = async () => {
+      const loaded = (await readStoreInCluster(world.client(), 'billing', NO_LIMITS)).backlog()
+      const status = await readStoreStatus(world.client(), 'billing')
+      const own = ({ kind }: { kind: string }) => kind !== 'inbox'
+      expect(status?.waits.filter(own)).toMatchObject(loaded.waits.filter(own))
+      expect(status?.waits.at(-1)).toMatchObject({ count: 2, error: loaded.waits.at(-1)?.error })
+      // The size before the last write shows that it was not loaded.
+      expect(loaded.sizeBytes - (status?.sizeBytes ?? 0)).toBeGreaterThan(0)
+      expect(loaded.sizeBytes - (status?.sizeBytes ?? 0)).toBeLessThan(1_000)
+    }
+    for (let index = 0; index < 9; index++)
+      await billing.transact((tx) => tx.set('rows', `${index}`, 'x'.repeat(1_000_000)))
+    await billing.discard('mails', await send())
+    await send({ at: world.io.clock.wallMs() + HOUR_MS })
+    await compare()
+    await billing.snapshot()
+    await compare()
+    const [oldest] = billing.read((view) => view.list('mails'))
+    await billing.discard('mails', oldest?.id ?? '')
+    await billing.discard('mails', await send({ key: 'bob' }))
+    await send()
+    await compare()
+  }),
+)
