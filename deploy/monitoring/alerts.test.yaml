@@ -353,6 +353,8 @@ tests:
         values: 0+10x90
       - series: kafka_consumergroup_lag{job="highwater", instance="a:9644", consumergroup="mails.delayed", topic="mails.delayed", partition="14"}
         values: 5000+100x90
+      - series: kafka_consumergroup_lag{job="highwater", instance="a:9644", consumergroup="shop:outbox:events", topic="shop", partition="0"}
+        values: 5000+100x90
     alert_rule_test:
       - { alertname: HighwaterLagGrowing, eval_time: 29m, exp_alerts: [] }
       - alertname: HighwaterLagGrowing

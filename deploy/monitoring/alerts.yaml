@@ -232,11 +232,12 @@ groups:
       # Above 1,000 records, and higher than ten minutes ago. When a coordinator moves,
       # `max_over_time` bridges a scrape without a sample, and `max` counts two samples as one.
       # The lag of a job queue's group NAME.delayed is the jobs that wait for their time.
+      # A store's group STORE:outbox:NAME reads nothing.
       - alert: HighwaterLagGrowing
         expr: |
           sum by (job, consumergroup, topic) (
             max by (job, consumergroup, topic, partition) (
-              max_over_time(kafka_consumergroup_lag{job="highwater", consumergroup!~".+[.]delayed"}[2m])))
+              max_over_time(kafka_consumergroup_lag{job="highwater", consumergroup!~".+[.]delayed|.+:outbox:.+"}[2m])))
           > clamp_min(
             sum by (job, consumergroup, topic) (
               max by (job, consumergroup, topic, partition) (

@@ -11,6 +11,7 @@ import {
 import type { Diagnosis } from '../../client/groups/index.ts'
 import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { isOutboxGroup } from '../../durability/index.ts'
 import type { Listed, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import type { Endpoint } from '../core/endpoint.ts'
@@ -37,7 +38,7 @@ export const stalledGroups: Endpoint<Views['stalledGroups']> = {
 async function findStalled(client: ClusterClient, cluster: Cluster): Promise<Stalled> {
   const unknown: string[] = []
   const onMissing = ({ message }: Error): void => void unknown.push(message)
-  const all = await listGroups(client, onMissing)
+  const all = (await listGroups(client, onMissing)).filter((it) => !isOutboxGroup(it))
   // Asking for the lag of a group without members would open logs that nobody uses.
   const isIdle = ({ group, state }: GroupSummary): boolean =>
     state === 'Empty' && !watchedIn.get(cluster)?.has(group)

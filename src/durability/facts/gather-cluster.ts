@@ -23,6 +23,7 @@ import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts, StoreFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
+import { isOutboxGroup } from '../outbox-groups.ts'
 import { readBackup } from './gather-backup.ts'
 import { gatherIneffective } from './gather-ineffective.ts'
 import { gatherReadings } from './gather-readings.ts'
@@ -67,7 +68,7 @@ export async function gatherCluster(
   const logs = await gatherLogs(client, unknown)
   return {
     ...setup,
-    groups: groups ?? [],
+    groups: groups?.filter((it) => !isOutboxGroup(it)) ?? [],
     deadLetters: await gatherDeadLetters(client, setup.topics, unknown),
     logs,
     stores: await gatherStores(client, logs, unknown),

@@ -88,6 +88,8 @@ export class WaitCounter {
     const sorted = [...this.#waits].sort(([a], [b]) => (a < b ? -1 : 1))
     return sorted.map(([, { positions, ...wait }]) => ({
       ...wait,
+      // An error can outlast the message that has failed.
+      error: wait.kind === 'outbox' && wait.count === 0 ? null : wait.error,
       ...(positions && { positions: positions.toSorted((a, b) => a.partition - b.partition) }),
     }))
   }

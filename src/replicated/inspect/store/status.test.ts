@@ -1,6 +1,6 @@
 /** What waits in a store while no instance runs, as the doctor and a node's metrics see it. */
 import { expect, test } from 'vitest'
-import { createTopic } from '../../../client/admin/index.ts'
+import { createTopic, listGroups } from '../../../client/admin/index.ts'
 import { diagnose, gatherCluster } from '../../../durability/index.ts'
 import { QueueWorld } from '../../../queue/queue-world.fixture.ts'
 import type { Outbox } from '../../../store/index.ts'
@@ -120,5 +120,19 @@ test(
     await billing.discard('mails', await send({ key: 'bob' }))
     await send()
     await compare()
+  }),
+)
+
+test(
+  "the group that keeps an outbox's mark is no reader that lags",
+  inWorld(async (world) => {
+    const billing = await openReplicatedStore<Tables>(world.client(), 'billing', {
+      tables: ['rows'],
+      outboxes: { mails: { topic: 'usage' } },
+    })
+    await billing.transact((tx) => tx.send('mails', 1))
+    await world.until(() => billing.read((view) => view.count('mails')) === 0)
+    expect(await listGroups(world.client())).toMatchObject([{ group: 'billing:outbox:mails' }])
+    expect((await gatherCluster(world.client(), null)).groups).toEqual([])
   }),
 )
