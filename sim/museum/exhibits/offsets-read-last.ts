@@ -12,8 +12,9 @@ export const offsetsReadLast: Exhibit = {
   patches: [
     {
       file: 'src/backup/source/bounds.ts',
-      find: '[OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, CHUNKS, SCHEMAS_TOPIC]',
-      replace: '[SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, CHUNKS, SCHEMAS_TOPIC, OFFSETS_TOPIC]',
+      find: '[OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, LOGS, OTHERS, CHUNKS, SCHEMAS_TOPIC]',
+      replace:
+        '[SHARE_STATE_TOPIC, QUEUE_STATES, LOGS, OTHERS, CHUNKS, SCHEMAS_TOPIC, OFFSETS_TOPIC]',
     },
   ],
 }

@@ -5,14 +5,21 @@ import { readBounds } from './bounds.ts'
 import type { OffsetReader } from './offsets.ts'
 import type { LedPartition } from './view.ts'
 
-const TOPICS = ['__consumer_offsets', '_schemas', 'shop', 'shop.meta', 'q.queue-state']
-const PARTITIONS = [...TOPICS, ...topicsOfQueue('q')].flatMap((topic) =>
+const TOPICS = ['__consumer_offsets', '_schemas', 'shop', 'shop.meta', 'q.queue-state', 'in']
+const PARTITIONS = [...TOPICS, '__share_group_state', ...topicsOfQueue('q')].flatMap((topic) =>
   [0, 1, 2, 3].map((partition) => ({ topic, partition, log: `${topic}-${partition}` })),
 ) as LedPartition[]
 
 test.each([
   ['__consumer_offsets-0', 'shop-0'],
   ['q.queue-state-0', 'q-0'],
+  // A worker stores in `shop`, whose outbox adds jobs and whose inbox reads `in`.
+  ['__share_group_state-0', 'shop-0'],
+  ['q.queue-state-0', 'shop-0'],
+  ['shop-0', 'q-0'],
+  ['shop-0', 'q.delayed-0'],
+  ['shop-0', 'in-0'],
+  [`shop.meta-${META.manifests}`, 'in-0'],
   [`shop.meta-${META.manifests}`, `shop.meta-${META.chunks}`],
   ['shop-0', '_schemas-0'],
   ['shop.meta-3', '_schemas-0'],

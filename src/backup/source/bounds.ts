@@ -20,8 +20,10 @@ const OTHERS = ''
 const QUEUE_STATES = '*'
 /** Nor this. It stands for partition 3 of each `NAME.meta`, where a replicated log has the data of its snapshots. */
 const CHUNKS = '**'
+/** Nor this. It stands for the other replicated logs, stores among them, without those data. */
+const LOGS = '***'
 /** A record may refer to records of later steps, which were committed before it. */
-const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, CHUNKS, SCHEMAS_TOPIC]
+const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, LOGS, OTHERS, CHUNKS, SCHEMAS_TOPIC]
 const HOLD_MS = 250
 const REASONS_MAX = 5
 
@@ -76,8 +78,10 @@ async function readEnds(
 function stepOf({ topic, partition }: LedPartition, topics: ReadonlySet<string>): string {
   if (topic === TRANSACTIONS_TOPIC || STEPS.includes(topic)) return topic
   if (partition === 3 && topic.endsWith('.meta')) return CHUNKS
-  const queue = queueOfTopic(topic, (it) => topics.has(it))
-  return queue !== null && topic === stateTopicOfQueue(queue) ? QUEUE_STATES : OTHERS
+  const log = topics.has(`${topic}.meta`) ? topic : topic.replace(/\.meta$/, '')
+  const queue = queueOfTopic(log, (it) => topics.has(it))
+  if (queue !== null) return topic === stateTopicOfQueue(queue) ? QUEUE_STATES : OTHERS
+  return topics.has(log) && topics.has(`${log}.meta`) ? LOGS : OTHERS
 }
 
 function isComplete(offsets: Offsets): boolean {
