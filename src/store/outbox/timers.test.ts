@@ -1,7 +1,7 @@
 /** Messages with a time or a key. */
 import { expect, test } from 'vitest'
 import { loadedState } from '../rows.fixture.ts'
-import { add, onBothLogs, replicated } from '../store-world.fixture.ts'
+import { add, centsOf, embedded, onBothLogs, replicated } from '../store-world.fixture.ts'
 import type { Tx } from '../store-world.fixture.ts'
 import { storedErrors } from '../topics.fixture.ts'
 import {
@@ -137,5 +137,18 @@ test(
     await fast.store.close()
     await world.sleep(20_000)
     expect([bookedIn(store), events()]).toEqual(['ab', []])
+  }),
+)
+
+test(
+  'timers that are due together all fire, although the log takes only small batches',
+  embedded(async ({ open, world, io, events }) => {
+    const options = { ...TIMER, segmentBytes: 4096 }
+    const store = await open(options)
+    const at = io.clock.wallMs() + 10_000
+    for (let left = 100; left > 0; left--)
+      await store.transact((tx) => tx.send('mails', 'a', { at }))
+    await world.sleep(12_000)
+    expect([centsOf(store, 'a'), events()]).toEqual([100, []])
   }),
 )

@@ -1,6 +1,6 @@
 /** Moves the timed messages of one outbox into it when they are due. It looks only at the first. */
 import { retryDelayMs } from '../../base/index.ts'
-import { messageOfThrown } from '../errors.ts'
+import { hasCode, messageOfThrown } from '../errors.ts'
 import type { StoreContext } from '../host.ts'
 import { Loop, RETRY_MS } from '../loop.ts'
 import type { ServiceContext } from '../problems.ts'
@@ -54,6 +54,8 @@ export class Timers {
   #isBusy = false
   #failureCount = 0
   #retryMs = 0
+  /** Less than {@link MOVE_BYTES} in a log that takes only small batches. */
+  #moveBytes = MOVE_BYTES
 
   constructor(context: ServiceContext, clock: TimerClock, lease: Lease | null) {
     this.#context = context
@@ -90,6 +92,10 @@ export class Timers {
       this.#failureCount = 0
       if (!this.#loop.isStopped) problems.clear(this.#table)
     } catch (error) {
+      if (hasCode(error, 'TOO_LARGE') && this.#moveBytes > 1) {
+        this.#moveBytes /= 2
+        return
+      }
       const delayMs = retryDelayMs(this.#failureCount++, RETRY_MS.max, RETRY_MS.first)
       this.#retryMs = io.clock.monotonicMs() + delayMs * (1 - io.entropy.random() / 2)
       // Instances that read the clock at the same moment disturb each other.
@@ -111,7 +117,7 @@ export class Timers {
       let sizeBytes = 0
       for (const [key, text] of own.from(this.#table)) {
         sizeBytes += Buffer.byteLength(text) + 4 * (key.length + name.length)
-        if (dueMsOf(key) > nowMs || (due.length > 0 && sizeBytes > MOVE_BYTES)) break
+        if (dueMsOf(key) > nowMs || (due.length > 0 && sizeBytes > this.#moveBytes)) break
         due.push(text)
       }
       for (const text of due) own.sender.fire(name, text)
