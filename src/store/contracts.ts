@@ -102,15 +102,15 @@ export type InboxFunction<Tables> = (tx: Transaction<Tables>, record: InboxRecor
 export interface InboxOptions<Tables> {
   readonly apply: InboxFunction<Tables>
   /**
-   * A new inbox begins at the first record of this time or later, or else at the topic's end. Default: at
-   * its start. It has no effect once the store has positions in the topic.
+   * A new inbox begins at the first record of this time or later, and waits if the time has yet to come.
+   * Default: at the topic's start. It has no effect once the store has positions in the topic.
    */
   readonly from?: Date | number | undefined
 }
 
 /** Any other option is refused. */
 export interface SeekOptions {
-  /** A Date means the first record of that time or later. A number is an offset, and needs `partition`. */
+  /** A Date, not in the future, means the first record from then on. A number is an offset, and needs `partition`. */
   readonly to: 'start' | 'end' | Date | number
   /** Default: all. */
   readonly partition?: number | undefined

@@ -38,10 +38,13 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === 'Uint8Array'
 }
 
+export function isDate(value: unknown): value is Date {
+  return Object.prototype.toString.call(value) === '[object Date]'
+}
+
 /** Whole milliseconds since 1970, and none before the given time. Throws LogError INVALID. */
 export function timeOf(value: unknown, action: string, option: string): number {
-  const isDate = Object.prototype.toString.call(value) === '[object Date]'
-  const timeMs = isDate ? Number(value) : value
+  const timeMs = isDate(value) ? Number(value) : value
   if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= TIME_MS_MAX) return Math.ceil(timeMs)
   const found = typeof timeMs === 'number' ? timeMs : typeof timeMs
   throw invalid(action, `${option} is ${found}, need a Date or milliseconds since 1970`)

@@ -1,6 +1,6 @@
 /** Gives many fetched records to the program in one transaction, and finds the one that fails. */
 import { retryDelayMs } from '../../base/index.ts'
-import { describeThrown, hasCode } from '../errors.ts'
+import { describeThrown, hasCode, TransactionError } from '../errors.ts'
 import { ERRORS_TABLE } from '../format.ts'
 import { RETRY_MS } from '../loop.ts'
 import type { ServiceContext } from '../problems.ts'
@@ -85,7 +85,9 @@ function onFailure(
   error: unknown,
 ): void {
   // The records are too large together, or one of them has used its `tx` late.
-  if (count > 1 && (hasCode(error, 'TOO_LARGE') || (!thrower && hasCode(error, 'INVALID')))) {
+  const isStoreFull = error instanceof TransactionError && error.code === 'STORE_FULL'
+  const isOfAll = thrower === null && (isStoreFull || hasCode(error, 'INVALID'))
+  if (count > 1 && (isOfAll || hasCode(error, 'TOO_LARGE'))) {
     const alone = { dueMs: 0, failureCount: 0 }
     if (thrower !== null) thrower.suspects = { ...alone, first: offset, last: offset }
     else
@@ -93,7 +95,7 @@ function onFailure(
         cursor.suspects = { ...alone, first: 0, last: cursor.records[taken - 1]?.offset ?? 0 }
     return
   }
-  // If the store has failed it, as a full one does, all of them wait.
+  // If the store has failed it, as on a full disk, all of them wait.
   for (const [index, cursor] of (thrower === null ? cursors : [thrower]).entries()) {
     const first = thrower === null ? cursor.firstOffset : offset
     const known = cursor.isAtSuspect ? cursor.suspects : null

@@ -251,6 +251,59 @@ describe('an inbox', { tags: 'ci' }, () => {
   )
 
   test(
+    'takes no record before a time that has yet to come, and seek refuses such a time',
+    replicated(async (place) => {
+      const from = new Date(place.io.clock.wallMs() + 20_000)
+      const store = await openWith(place, 'a', { inboxes: { in: { apply: append, from } } })
+      await produce(place, 'in', 'b')
+      await expect(seekOf(store)('in', { to: from })).rejects.toThrow('has not come yet')
+      await place.world.sleep(20_000)
+      await produce(place, 'in', 'c')
+      await place.world.sleep(6000)
+      expect([appliedIn(store), place.events()]).toEqual(['c', []])
+    }),
+  )
+
+  test(
+    'begins at the given time although its own clock is behind',
+    replicated(async (place) => {
+      const from = place.io.clock.wallMs()
+      await addTopic(place, 'in')
+      await produce(place, 'in', 'a')
+      place.world.machine('slow').jumpWall(-3_600_000)
+      const { store } = await openOn(place, 'slow', { inboxes: { in: { apply: append, from } } })
+      await place.world.sleep(1000)
+      expect(appliedIn(store)).toBe('a')
+    }),
+  )
+
+  test(
+    'seeks in one partition as soon as it is opened, and names what seek takes',
+    replicated(async (place) => {
+      await addTopic(place, 'in', 2)
+      const seek = seekOf(await place.open(APPENDS))
+      await expect(seek('in', { to: 0, partition: 1 })).resolves.toHaveLength(1)
+      for (const to of ['earliest', '0', undefined])
+        await expect(seek('in', { to: to as never })).rejects.toThrow('a Date, or an offset')
+    }),
+  )
+
+  test(
+    'applies all records that fit into a store that is nearly full, and names the first that does not',
+    replicated(async (place) => {
+      const apply = (tx: Tx, { offset }: InboxRecord) =>
+        tx.set('things', `${offset}`, 'x'.repeat(1000))
+      const options = { inboxes: { in: apply }, sizeBytesMax: 20_000 }
+      const store = await openWith(place, 'a'.repeat(30), options)
+      const count = store.read((view) => view.count('things'))
+      expect([count, await storedErrors(store)]).toEqual([
+        18,
+        { 'inbox:in:0': expect.stringContaining('offset 18 ') as string },
+      ])
+    }),
+  )
+
+  test(
     'waits while the store is full, and for a topic that is missing',
     replicated(async (place) => {
       const store = await place.open({ ...APPENDS, sizeBytesMax: 5000 })

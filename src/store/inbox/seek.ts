@@ -8,19 +8,38 @@ import type { StoreContext } from '../host.ts'
 import type { ServiceContext } from '../problems.ts'
 import type { TopicLayout, Topics } from '../topics.ts'
 import type { Transactor } from '../transactor.ts'
-import { timeOf } from '../values.ts'
+import { isDate, timeOf } from '../values.ts'
 import { inboxTable, partitionSubject, positionText } from './format.ts'
+
+type Context = Pick<ServiceContext, 'name' | 'machine' | 'transactor' | 'io' | 'nowMs'>
+
+/** Null for a time that has yet to come: the partitions may still get records that lie before it. */
+async function offsetsAt(
+  { name, io, nowMs }: Context,
+  topics: Topics,
+  partitions: readonly number[],
+  at: 'start' | 'end' | number,
+): Promise<number[] | null> {
+  if (typeof at !== 'number' || at <= Math.ceil(nowMs?.() ?? io.clock.wallMs()))
+    return topics.offsets(name, partitions, at)
+  // A record of that time shows that this clock is behind.
+  const ends = await topics.offsets(name, partitions, 'end')
+  const offsets = await topics.offsets(name, partitions, at)
+  return offsets.some((offset, index) => offset < (ends[index] ?? 0)) ? offsets : null
+}
 
 /** Gives each partition a position that has none. One that was added later begins at its first offset. */
 export async function addPositions(
-  { name, machine, transactor }: ServiceContext,
+  context: Context,
   topics: Topics,
   { id, partitions }: TopicLayout,
   from: 'start' | number,
 ): Promise<void> {
+  const { name, machine, transactor } = context
   const table = inboxTable(name)
   const all = [...partitions.keys()]
-  const firsts = machine.state.tables.has(table) ? [] : await topics.offsets(name, all, from)
+  const firsts = machine.state.tables.has(table) ? [] : await offsetsAt(context, topics, all, from)
+  if (firsts === null) return
   await transactor.transactOwn((own) => {
     const isNew = own.count(table) === 0
     for (const partition of all) {
@@ -33,11 +52,13 @@ export async function addPositions(
 
 /** Rejects with LogError. */
 export async function seek(
-  { machine, settings, topics }: StoreContext,
+  store: StoreContext,
   transactor: Transactor,
   topic: string,
   options: SeekOptions,
 ): Promise<InboxPosition[]> {
+  const { machine, settings, topics } = store
+  const context = { ...store, transactor, name: topic }
   const action = `seek in the inbox '${topic}'`
   const table = inboxTable(topic)
   checkOptions(action, options ?? null, { to: true, partition: true })
@@ -45,20 +66,30 @@ export async function seek(
   const isOffset = typeof to === 'number'
   if (isOffset && partition === undefined)
     throw invalid(action, 'an offset needs a partition. For a time, pass a Date')
-  const at =
-    to === 'start' || to === 'end' ? to : timeOf(to, action, "to, unless 'start' or 'end',")
+  const isName = to === 'start' || to === 'end'
+  if (!isName && !isOffset && !isDate(to)) {
+    const found = typeof to === 'string' ? `'${String(to)}'` : typeof to
+    throw invalid(action, `to is ${found}, need 'start', 'end', a Date, or an offset as a number`)
+  }
+  const at = isName ? to : isOffset ? 'start' : timeOf(to, action, 'to')
   await machine.sync()
   if (topics === undefined || !(settings.inboxes.has(topic) || machine.state.tables.has(table)))
     throw invalid(action, `${settings.label} has never read that topic`)
   const find = async (cluster: Topics) => {
-    const { id, partitions } = await cluster.describe(topic)
+    const layout = await cluster.describe(topic)
+    const { id, partitions } = layout
     const all = [...partitions.keys()]
     if (partition !== undefined && !all.includes(partition))
       throw invalid(action, `its partitions are 0 to ${all.length - 1}`)
+    const from = settings.inboxes.get(topic)?.from
+    if (partition !== undefined && from !== undefined && !machine.state.tables.has(table))
+      await addPositions(context, cluster, layout, from)
     if (partition !== undefined && !machine.state.tables.has(table))
       throw invalid(action, 'it has no positions yet. Seek in all partitions first')
     const chosen = partition === undefined ? all : [partition]
-    const offsets = await cluster.offsets(topic, chosen, isOffset ? 'start' : at)
+    const offsets = await offsetsAt(context, cluster, chosen, at)
+    if (offsets === null)
+      throw invalid(action, "that time has not come yet. Seek then, or now to 'end'")
     if (isOffset) {
       const [[start = 0], [end = 0]] = [offsets, await cluster.offsets(topic, chosen, 'end')]
       if (!Number.isInteger(to) || to < start || to > end)
