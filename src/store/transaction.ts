@@ -124,6 +124,10 @@ export class Run extends Rows {
   /** What the ids of its messages derive from. Without it they are random. */
   #origin: string | undefined
   #clearedBytes = 0
+  /** The durable row that was read last, because a write usually follows. */
+  #last: Write | undefined
+  /** The table that was set last, and so is known to be no outbox. */
+  #setTable: string | undefined
 
   constructor(context: RunContext) {
     super(context.state, context.settings.tables, context.settings.outboxes)
@@ -203,7 +207,13 @@ export class Run extends Rows {
 
   protected override textAt(table: string, key: string): string | undefined {
     const write = this.#context.pending.get(table)?.get(key)
-    return write === undefined ? super.textAt(table, key) : this.#read(write)
+    return write === undefined ? this.#storedText(table, key) : this.#read(write)
+  }
+
+  #storedText(table: string, key: string): string | undefined {
+    if (this.#last?.key !== key || this.#last.table !== table)
+      this.#last = { table, key, text: super.textAt(table, key) }
+    return this.#last.text
   }
 
   protected override entriesFrom(table: string, first: string): Entries {
@@ -298,6 +308,7 @@ export class Run extends Rows {
     return {
       get: (table, key) => this.textAt(table, key),
       put: (table, key, text) => this.#write(table, key, text),
+      add: (table, key, text) => this.#addWrite(table, key, text, undefined, undefined),
       count: (table) => this.countIn(table, { first: '', end: undefined }),
     }
   }
@@ -323,7 +334,7 @@ export class Run extends Rows {
   #set(table: string, key: string, value: unknown, options: unknown): void {
     const text = textOf(value, 'set the row')
     this.checkRow(table, key)
-    if (this.textAt(SEQUENCES_TABLE, table) !== undefined)
+    if (table !== this.#setTable && this.textAt(SEQUENCES_TABLE, table) !== undefined)
       throw invalid(
         `set a row of '${table}'`,
         'that is the name of an outbox in this store. Declare it in outboxes and use send, or give the table another name',
@@ -333,6 +344,7 @@ export class Run extends Rows {
         `set a row of '${table}'`,
         `set takes no options, and rows do not expire. In place of a ttl, send a timer: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`,
       )
+    this.#setTable = table
     this.#copies?.onSet(table, key, value, text, () => this.textAt(table, key))
     this.#write(table, key, text)
   }
@@ -409,20 +421,29 @@ export class Run extends Rows {
 
   /** @param textNow the row's value, if the caller has just read it */
   #write(table: string, key: string, text: string | undefined, textNow?: string): void {
-    const pending = pendingOf(this.#context, table)
-    const replaced = pending.get(key)
-    const textBytes = Buffer.byteLength(text ?? '')
+    const replaced = this.#context.pending.get(table)?.get(key)
     if (replaced?.owner === this) {
-      this.#countBytes(textBytes - Buffer.byteLength(replaced.text ?? ''))
+      this.#countBytes(Buffer.byteLength(text ?? '') - Buffer.byteLength(replaced.text ?? ''))
       this.#countRows(table, replaced.text, text)
       replaced.text = text
       return
     }
+    const storedText = replaced ? replaced.storedText : (textNow ?? this.#storedText(table, key))
+    this.#addWrite(table, key, text, storedText, replaced)
+  }
+
+  #addWrite(
+    table: string,
+    key: string,
+    text: string | undefined,
+    storedText: string | undefined,
+    replaced: PendingWrite | undefined,
+  ): void {
+    const textBytes = Buffer.byteLength(text ?? '')
     this.#countBytes(WRITE_BYTES + table.length + Buffer.byteLength(key) + textBytes)
-    const storedText = replaced ? replaced.storedText : (textNow ?? super.textAt(table, key))
     const write = { table, key, text, storedText, owner: this, replaced }
     this.#countRows(table, textBefore(write), text)
-    pending.put(key, write)
+    pendingOf(this.#context, table).put(key, write)
     this.writes.push(write)
   }
 

@@ -12,7 +12,7 @@ import type { Fetched, FetchedRecord, Place, TopicLayout, Topics } from '../../s
 
 const WAIT_MS = 500
 /** What one fetch asks for in all, and at least for each partition. */
-const FETCH_BYTES = { all: 1024 * 1024, partitionMin: 16 * 1024 }
+const FETCH_BYTES = { all: 256 * 1024, partitionMin: 16 * 1024 }
 /** Compressed batches can grow a thousandfold. The rest of such an answer is fetched again. */
 const DECODED_BYTES_MAX = 8 * 1024 * 1024
 /** How soon a writer notices new partitions. */

@@ -19,7 +19,7 @@ import type { InboxSettings } from './settings.ts'
 /** How often it looks for new partitions and leaders, and at most after a failure. */
 const DESCRIBE_MS = { usual: 5000, min: 100 }
 /** No fetch begins while so much waits to be stored. */
-const FETCHED_BYTES_MAX = 4 * 1024 * 1024
+const FETCHED_BYTES_MAX = 1024 * 1024
 /** A partition that has given nothing is not asked again sooner after the last request began. */
 const EMPTY_FETCH_MS = 100
 const FETCH_RETRY_MS_MAX = 2000

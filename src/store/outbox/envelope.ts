@@ -53,6 +53,30 @@ export function parseEnvelope(text: string): Envelope {
   return JSON.parse(text) as Envelope
 }
 
+/** An envelope with only a JSON value, and a key in which nothing is escaped. */
+const SIMPLE_START = /^\{"key":"[^"\\]*","value":/
+
+/** The message as a record's fields. The usual envelope is cut up, which is faster than parsing it. */
+export function recordIn(text: string): Pick<InboxRecord, 'key' | 'value' | 'headers'> {
+  if (SIMPLE_START.test(text)) {
+    const keyEnd = text.indexOf('"', '{"key":"'.length)
+    const value = text.slice(keyEnd + '","value":'.length, -1)
+    return {
+      key: Buffer.from(text.slice('{"key":"'.length, keyEnd)),
+      value: value === 'null' ? null : Buffer.from(value),
+      headers: NO_HEADERS,
+    }
+  }
+  const envelope = parseEnvelope(text)
+  const { key, base64, value } = envelope
+  const content = base64 === undefined ? value !== null && JSON.stringify(value) : { base64 }
+  return {
+    key: key === undefined ? null : bytesOf(key),
+    value: content === false ? null : bytesOf(content),
+    headers: headersIn(envelope),
+  }
+}
+
 export function valueIn({ base64, value }: Envelope): unknown {
   return base64 === undefined ? value : Buffer.from(base64, 'base64')
 }

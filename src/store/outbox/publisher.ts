@@ -12,7 +12,7 @@ import { Loop, RETRY_MS } from '../loop.ts'
 import type { ServiceContext } from '../problems.ts'
 import type { OutgoingRecord, Topics, TopicWriter } from '../topics.ts'
 import type { OwnTransaction } from '../transaction.ts'
-import { bytesOf, headersIn, parseEnvelope } from './envelope.ts'
+import { recordIn } from './envelope.ts'
 import {
   BATCHES_TABLE,
   DONE_TABLE,
@@ -199,13 +199,7 @@ export class Publisher {
 }
 
 function recordOf(rowKey: string, text: string): OutgoingRecord {
-  const envelope = parseEnvelope(text)
-  const { key, base64, value } = envelope
+  const { key, value, headers } = recordIn(text)
   const id = { key: ID_HEADER, value: Buffer.from(parseMessageKey(rowKey).id, 'latin1') }
-  const content = base64 === undefined ? value !== null && JSON.stringify(value) : { base64 }
-  return {
-    key: key === undefined ? null : bytesOf(key),
-    value: content === false ? null : bytesOf(content),
-    headers: [...headersIn(envelope), id],
-  }
+  return { key, value, headers: headers.length === 0 ? [id] : [...headers, id] }
 }

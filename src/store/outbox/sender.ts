@@ -33,6 +33,8 @@ export interface RawRows {
   get(table: string, key: string): string | undefined
   /** Undefined deletes the row. */
   put(table: string, key: string, text: string | undefined): void
+  /** As `put`, for a key that the table has never had. It saves the search. */
+  add(table: string, key: string, text: string): void
   count(table: string): number
 }
 
@@ -93,11 +95,11 @@ export class Sender {
     const isPlain = !hasOptions && !box.hasTopic && !this.#isInTrace
     // Whoever reads only the table of plain messages must find none that would overtake an envelope.
     if (isPlain && typeof content === 'string' && rows.count(box.envelopes) === 0) {
-      rows.put(outboxTable(outbox), messageKey(sequence, id, box.hasDone), content)
+      rows.add(outboxTable(outbox), messageKey(sequence, id, box.hasDone), content)
       return id
     }
     const text = envelopeText(content, key, withTrace(outbox, id, headers))
-    if (atMs === null) rows.put(box.envelopes, messageKey(sequence, id, box.hasDone), text)
+    if (atMs === null) rows.add(box.envelopes, messageKey(sequence, id, box.hasDone), text)
     else {
       // A request that is applied again replaces its timer.
       this.cancel(outbox, id)
@@ -125,7 +127,7 @@ export class Sender {
     const { id, envelope } = splitTimer(text)
     this.cancel(outbox, id)
     const key = messageKey(this.#nextSequence(box), id, box.hasDone)
-    this.#rows.put(box.envelopes, key, envelope)
+    this.#rows.add(box.envelopes, key, envelope)
   }
 
   #open(action: string, outbox: string): Box {

@@ -58,7 +58,9 @@ export class Table {
       const formerBytes = page.valueBytesAt(index)
       if (text === undefined) this.#remove(at, this.#writable(at, page), index)
       else this.#replace(at, this.#writable(at, page), index, given)
-      if (text === undefined || given.valueBytes < formerBytes) this.#mergeAround(at)
+      // Outboxes lose their rows from the front, so their first page is soon gone anyway.
+      const isFront = at === 0 && index === 0
+      if (!isFront && (text === undefined || given.valueBytes < formerBytes)) this.#mergeAround(at)
       return formerBytes
     }
     if (text === undefined) return NO_ROW
