@@ -20,6 +20,7 @@ import { clusterTransactionsCase } from './cases/cluster-transactions.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
 import { coordinatorCase } from './cases/coordinator.ts'
+import { countingCase } from './cases/counting.ts'
 import { dayCase } from './cases/day.ts'
 import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
@@ -83,6 +84,7 @@ const CASES: Readonly<Record<string, Case>> = {
   embedded: embeddedCase,
   replicated: replicatedCase,
   store: storeCase,
+  counting: countingCase,
   volume: volumeCase,
   queue: queueCase,
   'queue-ids': queueIdsCase,
@@ -109,9 +111,10 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst`, `clients` and `day` need librdkafka, `calls` Java, `layers` perf, and `store` and `volume` root, so they run only when named. */
+/** `burst`, `clients` and `day` need librdkafka, `calls` and `counting` Java, `layers` perf, and `store` and `volume` root, so they run only when named. */
 const DEFAULT_CASES = Object.keys(CASES).filter(
-  (name) => !['burst', 'calls', 'clients', 'day', 'layers', 'store', 'volume'].includes(name),
+  (name) =>
+    !['burst', 'calls', 'clients', 'counting', 'day', 'layers', 'store', 'volume'].includes(name),
 )
 
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */

@@ -1,10 +1,13 @@
-/** `openStore` beside node:sqlite, with four instances, with an outbox, and with many rows. bench/README.md has the method. */
+/** `openStore` beside node:sqlite, with four instances, with an outbox, with timers, and with many rows. bench/README.md has the method. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { singleNodeSettings } from '../../test/harness/broker.ts'
 import { projectRoot, runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { CLOUD_LIMITS, Volume } from '../../test/harness/volume.ts'
+import { median } from '../lib/figures.ts'
 import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
+import { ratioText } from '../lib/ratio.ts'
 import { Remote } from '../lib/remote.ts'
 import { inTurns } from '../lib/rounds.ts'
 import { startHighwater } from '../lib/servers.ts'
@@ -13,19 +16,32 @@ import { startOurs } from '../replicated/systems.ts'
 import type { Commands as OutboxCommands } from '../store/outbox-program.ts'
 import type { Commands } from '../store/program.ts'
 import { keysAndIds, largeStore, SIZE_LOADS } from '../store/sizes.ts'
+import type { Commands as TimersCommands } from '../store/timers-program.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', 'store', 'program.ts')
 const OUTBOX_PROGRAM = join(import.meta.dirname, '..', 'store', 'outbox-program.ts')
+const TIMERS_PROGRAM = join(import.meta.dirname, '..', 'store', 'timers-program.ts')
 const LOADS = [
-  ...['local', 'volume', 'instances', 'outbox', 'rows', 'releases', 'keys'].map((name) => ({
-    name,
-  })),
+  ...['local', 'volume', 'instances', 'outbox', 'timers', 'rows', 'releases', 'keys'].map(
+    (name) => ({
+      name,
+    }),
+  ),
   ...SIZE_LOADS,
 ]
 const WALLETS = ['store', 'node:sqlite, random ids', 'node:sqlite, ascending ids'] as const
 const CALLERS = 64
 /** An outbox keeps up if no more than this share of the messages waits in the end. */
 const BACKLOG_SHARE_MAX = 0.05
+/** Of the CPU time that another checkout takes for the same call. */
+const CPU_RATIO_MAX = 1.1
+/** A turn makes so many of each for each of `--seconds`, so that a busy machine does not shorten it. */
+const CALLS = [
+  ['transfer', 40_000],
+  ['get', 500_000],
+  ['list', 30_000],
+  ['machine commit', 150_000],
+] as const
 const DAY_MS = 86_400_000
 
 type Program = Remote<Commands>
@@ -63,6 +79,7 @@ export async function storeCase(table: Table, options: BenchOptions): Promise<vo
   }
   if (loads.has('instances')) await instances(table, options)
   if (loads.has('outbox')) await outbox(table, join(folder, 'outbox'), options)
+  if (loads.has('timers')) await timers(table, options)
   if (loads.has('rows')) await rows(table, join(folder, 'rows'), options)
   if (loads.has('releases') && options.against.length > 0)
     await releases(table, join(folder, 'releases'), options)
@@ -163,7 +180,36 @@ async function outbox(table: Table, folder: string, { brief }: BenchOptions): Pr
   }
 }
 
-/** The load `local` on each checkout, from copies of one store. */
+async function timers(table: Table, options: BenchOptions): Promise<void> {
+  const node = await startHighwater(singleNodeSettings)
+  const open = async (count: number): Promise<Remote<TimersCommands>> => {
+    const program = new Remote<TimersCommands>([TIMERS_PROGRAM])
+    await program.call('open', [`127.0.0.1:${node.port}`], `timers-${count}`)
+    return program
+  }
+  const measure = async (count: number): Promise<void> => {
+    const program = await open(count)
+    // V8 compiles and collects for some seconds after the opening.
+    await program.call('wait', 4 * options.durationMs)
+    const found = await program.call('wait', 4 * options.durationMs)
+    table.row({
+      'waiting timers': count,
+      'counted MB': (found.sizeBytes / 1e6).toFixed(1),
+      'resident MB': Math.round(found.residentBytes / 1e6),
+      '% of a core': (100 * found.cpuShare).toFixed(2),
+    })
+    await program.call('close')
+    await program.end()
+  }
+  const filler = await open(countOf(options))
+  await filler.call('fill', countOf(options))
+  await filler.call('close')
+  await filler.end()
+  await Promise.all([0, countOf(options)].map(measure))
+  await node.stop()
+}
+
+/** The same calls on each checkout, from copies of one store. */
 async function releases(table: Table, folder: string, options: BenchOptions): Promise<void> {
   const checkouts = [projectRoot, ...options.against]
   const filler = await openWallet('store', folder, DAY_MS, options)
@@ -174,20 +220,23 @@ async function releases(table: Table, folder: string, options: BenchOptions): Pr
     const [program, path] = [newProgram(checkout), join(folder, String(index))]
     cpSync(join(folder, 'store'), path, { recursive: true })
     await program.call('openStore', path, 1000)
+    await program.call('openMachine', `${path}-machine`)
     programs.push(program)
   }
-  const run = (it: Program) => it.call('transferFor', CALLERS, options.durationMs)
-  await inTurns(programs, 1, run)
-  await runOk('sync', ['--file-system', folder])
-  const all = [...(await inTurns(programs, options.rounds, run)).values()]
-  for (const [index, turns] of all.entries()) {
-    const cpuMicros = (1000 * sum(turns.map((it) => it.cpuMs))) / sum(turns.map((it) => it.count))
-    table.row({
-      checkout: nameOf(checkouts[index] ?? ''),
-      'transfers/s': Math.round(rateOf(turns)),
-      'CPU for each, µs': cpuMicros.toFixed(1),
-      'longest, ms': longestOf(turns),
-    })
+  for (const [call, rate] of CALLS) {
+    const count = (rate * options.durationMs) / 1000
+    const run = (it: Program) => it.call('cpuMicrosOf', call, CALLERS, count)
+    await inTurns(programs, 3, run)
+    await runOk('sync', ['--file-system', folder])
+    const all = [...(await inTurns(programs, options.rounds, run)).values()]
+    const [ours = []] = all
+    for (const [index, micros] of all.entries()) {
+      const [checkout, ratio] = [nameOf(checkouts[index] ?? ''), ratioText(ours, micros)]
+      table.row({ call, checkout, 'CPU, µs': median(micros).toFixed(2), 'this takes': ratio })
+      // With enough rounds, the lower end of the confidence interval counts.
+      if (parseFloat(ratio.split('[').at(-1) ?? '') > CPU_RATIO_MAX)
+        table.miss(`A ${call} takes ${ratio} times the CPU that it takes in ${checkout}`)
+    }
   }
   for (const program of programs) await end(program)
 }

@@ -48,7 +48,7 @@ const rules = {
 }
 
 /** From version 2 on, each record has a header that names its version. */
-function machine(options: Pick<OpenLogOptions, 'blockingFlush'>): OpenBank {
+export function machine(options: Pick<OpenLogOptions, 'blockingFlush'>): OpenBank {
   return async (folder, checkout) =>
     (await builtLibrary(checkout)).openStateMachine(folder, { ...rules, ...options, version: 2 })
 }

@@ -1,36 +1,50 @@
 /** One wallet or store of the case `store`, in a process of its own. Its argument is the checkout. */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { AnyStore } from '../../src/embedded/index.ts'
 import type * as replicated from '../../src/replicated/package/index.ts'
 import { msOf, peakBytesOf } from '../lib/figures.ts'
 import { serveCommands } from '../lib/remote-commands.ts'
 import { builtLibrary } from '../lib/stores.ts'
-import { ACCOUNTS, sqliteWallet, walletIn } from './wallets.ts'
+import { machine, transferAt } from '../lib/transfers.ts'
+import type { Bank } from '../lib/transfers.ts'
+import { sqliteWallet, walletIn } from './wallets.ts'
 import type { Tables, Wallet } from './wallets.ts'
 
 const OPTIONS = { tables: ['accounts'], sizeBytesMax: 2 ** 30 } as const
 const ROWS_AT_ONCE = 5000
 const { openStore } = await builtLibrary(process.argv[2])
 let wallet: Wallet
+let embedded: AnyStore<Tables>
+let bank: Bank | undefined
+
+const accountAt = (number: number): string => String(transferAt(number).from)
+
+function transfer(number: number): Promise<unknown> {
+  const { from, to, cents } = transferAt(number)
+  return wallet.transfer({ from: String(from), to: String(to), cents })
+}
+
+const CALLS = {
+  transfer,
+  get: (number: number) => embedded.read((view) => view.get('accounts', accountAt(number))),
+  list: (number: number) =>
+    embedded.read((view) => view.list('accounts', { after: accountAt(number), limit: 20 })),
+  'machine commit': (number: number) => bank?.commit(transferAt(number)),
+}
 
 async function transferUntil(callers: number, isDone: (count: number) => boolean) {
   let [count, longestMs] = [0, 0]
   const call = async (): Promise<void> => {
     while (!isDone(count)) {
-      const hash = Math.imul(++count, 0x9e37_79b1) >>> 0
       const startMs = performance.now()
-      await wallet.transfer({
-        from: String(hash % ACCOUNTS),
-        to: String((hash >>> 10) % ACCOUNTS),
-        cents: hash >>> 22,
-      })
+      await transfer(++count)
       longestMs = Math.max(longestMs, performance.now() - startMs)
     }
   }
-  const startCpuMs = cpuMs()
   const ms = await msOf(() => Promise.all(Array.from({ length: callers }, call)))
   if (wallet.gainedCents() !== 0) throw new Error('The transfers have changed the sum')
-  return { count, ms, longestMs, cpuMs: cpuMs() - startCpuMs }
+  return { count, ms, longestMs }
 }
 
 function cpuMs(): number {
@@ -45,7 +59,11 @@ function heapBytes(): number {
 
 const commands = {
   async openStore(folder: string, keepIdsMs: number) {
-    wallet = walletIn(await openStore<Tables>(folder, { ...OPTIONS, keepIdsMs }))
+    embedded = await openStore<Tables>(folder, { ...OPTIONS, keepIdsMs })
+    wallet = walletIn(embedded)
+  },
+  async openMachine(folder: string) {
+    bank = await machine({})(folder, process.argv[2])
   },
   async openSqlite(folder: string, idCount: number, areIdsAscending: boolean) {
     wallet = sqliteWallet(folder, idCount, areIdsAscending)
@@ -61,7 +79,23 @@ const commands = {
     const endMs = performance.now() + durationMs
     return transferUntil(callers, () => performance.now() >= endMs)
   },
-  close: () => wallet.close(),
+  /** The CPU time of one call. */
+  async cpuMicrosOf(name: keyof typeof CALLS, callers: number, callCount: number) {
+    const [startCpuMs, call] = [cpuMs(), CALLS[name]]
+    let count = 0
+    const repeat = async (): Promise<void> => {
+      while (count < callCount) {
+        const result = call(++count)
+        if (result instanceof Promise) await result
+      }
+    }
+    await Promise.all(Array.from({ length: callers }, repeat))
+    return (1000 * (cpuMs() - startCpuMs)) / count
+  },
+  async close() {
+    await bank?.close()
+    await wallet.close()
+  },
 
   /** It takes no snapshot. The keys come in no order. */
   async fillRows(folder: string, rowCount: number) {

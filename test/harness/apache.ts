@@ -141,8 +141,12 @@ export function javaLoadOk(
 }
 
 /** Starts a load generator and leaves it running. */
-export function startJavaLoad(className: string, args: readonly string[]): Child {
-  return new Child('java', javaArgs(LOAD_FLAGS, className, args))
+export function startJavaLoad(
+  className: string,
+  args: readonly string[],
+  options: JavaOptions = {},
+): Child {
+  return new Child('java', javaArgs(LOAD_FLAGS, className, args, options))
 }
 
 /** Starts one of Apache Kafka's tools and leaves it running. Its jars must be there: see {@link kafkaJars}. */
