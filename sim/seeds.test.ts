@@ -29,7 +29,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   embedded: [4, 10, 200],
   'embedded-store': [2, 10, 300],
   'replicated-store': [0, 2, 300],
-  'store-on-kafka': [0, 1, 100],
+  'store-on-kafka': [0, 2, 100],
 }
 
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
@@ -66,6 +66,12 @@ const STORE_RARE =
   'runs of done that were stored, discards, discards that came too late, ' +
   'handlers that ended after their signal, log.outbox.failed events, ' +
   'log.outbox.unfinished events, log.outbox.orphaned events, log.outbox.aborted events'
+const TIMERS = 'finished messages, finished timers, cancelled timers'
+const TOPICS = 'applied records, published messages'
+const TOPICS_RARE =
+  'seeks back, faults in the middle of publishing, log.inbox.rewound events, stories of lose, ' +
+  'stories of recreate, stories of trim, stories of skip, stories of poison, stories of fill, ' +
+  'stories of refuse'
 const TAKEOVERS =
   'stories of kill, stories of pause, stories of close, stories of fail, handlers beside a paused holder'
 const REQUESTS =
@@ -89,15 +95,16 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE, MACHINE]),
   embedded: byDepth([], [], [MACHINE]),
   'embedded-store': byDepth(
-    [STORE_COMMON],
-    [STORE_COMMON],
-    [STORE_COMMON, STORE_RARE, 'stories of forget'],
+    [STORE_COMMON, TIMERS],
+    [STORE_COMMON, TIMERS],
+    [STORE_COMMON, STORE_RARE, TIMERS, 'stories of forget'],
   ),
   'replicated-store': byDepth(
     [],
-    [STORE_COMMON],
+    [STORE_COMMON, TOPICS],
     [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again, upgrades, UNSUITABLE errors'],
   ),
+  'store-on-kafka': byDepth([], [TOPICS], [TIMERS, TOPICS, TOPICS_RARE]),
   join: byDepth([], ['commits'], [JOIN]),
   requests: byDepth([], [REQUESTS], [REQUESTS, 'streams assignments']),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),

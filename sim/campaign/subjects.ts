@@ -28,8 +28,8 @@ export const SUBJECTS: Readonly<Record<ProfileName, string>> = {
   quorum: 'sim/quorum src/quorum/core',
   embedded: 'sim/embedded src/embedded src/machine src/log',
   'embedded-store': 'sim/store src/store src/machine src/embedded',
-  'replicated-store': 'sim/store src/store src/machine src/replicated',
-  'store-on-kafka': 'sim/store src/store src/replicated',
+  'replicated-store': 'sim/store src/store src/machine src/replicated src/client/transactional',
+  'store-on-kafka': 'sim/store src/store src/replicated src/client/transactional',
 }
 
 const WITHOUT_NODES: readonly ProfileName[] = ['compaction', 'quorum', 'embedded', 'embedded-store']

@@ -8,14 +8,18 @@ import { reportAssertions } from '../cluster/invariants.ts'
 import { MachineFaults } from '../embedded/faults.ts'
 import { PATH, TROUBLE } from '../embedded/trouble.ts'
 import { World } from '../index.ts'
-import type { Trace } from '../index.ts'
+import type { Machine, Trace } from '../index.ts'
 import { Poller } from '../poller.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { checkEnding } from './ending.ts'
-import type { EmbeddedStoreProfile } from './profile.ts'
+import { Ending } from './pipeline/ending.ts'
+import { PipelineProgram } from './pipeline/program.ts'
+import { PipelineScene } from './pipeline/scene.ts'
+import type { EmbeddedStoreProfile, StorePlan } from './profile.ts'
 import { Program } from './program.ts'
 import { StoreScene } from './scene.ts'
+import type { Host } from './scene.ts'
 
 /** Faults strike for `operations` times this long. */
 const TICK_MS = 25
@@ -33,7 +37,7 @@ export async function runEmbeddedStore(
   machine.process('setup').io.disk.makeDirectory('/data')
   const { volume } = machine
   const counts: Record<string, number> = {}
-  const scene = new StoreScene(world, plan, {
+  const host: Host = {
     isShared: false,
     open: ({ io }, settings) =>
       openStore(PATH, { ...settings, io, segmentBytes, compression, journalBytes, blockingFlush }),
@@ -42,7 +46,7 @@ export async function runEmbeddedStore(
     onConfirmed() {},
     limitDisks: (freeBytes) => void (volume.capacityBytes = volume.usedBytes + freeBytes),
     count: (what) => void (counts[what] = (counts[what] ?? 0) + 1),
-  })
+  }
   if (plan.needsMigration) {
     const options = { io: machine.process('earlier').io, segmentBytes, compression, journalBytes }
     await world.settle(
@@ -50,17 +54,21 @@ export async function runEmbeddedStore(
         version: 'first',
       }),
     )
-    scene.host.count('stores of version 1')
+    host.count('stores of version 1')
   }
-  const program = new Program(scene, machine)
-  program.hasWrongClock = plan.hasWrongClock
-
   const { clock } = world.machine('clerk').process('clerk').io
   const poller = new Poller(world, {
     timeoutMs: 120_000,
     intervalMs: 50,
     sleep: (ms) => sleep(clock, ms),
   })
+  const { program, check, onFault } = (plan.pipeline === null ? startProgram : startPipeline)(
+    machine,
+    plan,
+    host,
+    poller,
+  )
+  program.hasWrongClock = plan.hasWrongClock
   const play = async (): Promise<void> => {
     const prng = world.prng('nemesis')
     const faults = new MachineFaults(machine, prng)
@@ -68,11 +76,40 @@ export async function runEmbeddedStore(
     for (let count = 0; count < profile.faults && world.nowMs < endMs; count++) {
       await sleep(clock, prng.int(...profile.faultGapMs))
       faults.strike(prng.pick(profile.faultKinds), program.process)
+      onFault?.()
     }
     await sleep(clock, Math.max(FAULT_MS, endMs - world.nowMs))
     faults.heal()
-    await checkEnding(scene, [program], poller, () => machine.powerCut())
+    await check()
   }
   const outcome = await runToEnd({ world, counts, starts: 0 }, play, { forMs: 15 * 60_000 })
   return { ...outcome, starts: program.starts }
+}
+
+interface Workload {
+  readonly program: Program | PipelineProgram
+  readonly onFault?: () => void
+  readonly check: () => Promise<void>
+}
+
+function startProgram(machine: Machine, plan: StorePlan, host: Host, poller: Poller): Workload {
+  const scene = new StoreScene(machine.world, plan, host)
+  const program = new Program(scene, machine)
+  return { program, check: () => checkEnding(scene, [program], poller, () => machine.powerCut()) }
+}
+
+function startPipeline(machine: Machine, plan: StorePlan, host: Host, poller: Poller): Workload {
+  const scene = new PipelineScene(machine.world, host, [machine])
+  const program = new PipelineProgram(scene, machine, plan.snapshotBytes)
+  const ending = new Ending(scene, [program], poller, null)
+  const check = async (): Promise<void> => {
+    scene.isCalm = true
+    await ending.transact(() => {})
+    machine.powerCut()
+    // The timers were set by a clock that may have gone back since.
+    machine.jumpWall(scene.latestMs() - machine.wallMs)
+    await ending.drain()
+    await ending.checkKeysAndTimers()
+  }
+  return { program, check, onFault: () => void scene.latestMs() }
 }

@@ -2,6 +2,7 @@ import { describeCluster } from '../cluster/profile.ts'
 import { describeEmbedded } from '../embedded/profile.ts'
 import type { Simulation } from '../seeds.ts'
 import { runEmbeddedStore } from './embedded-run.ts'
+import { PipelineScenario } from './pipeline/replicated-run.ts'
 import { drawEmbeddedStore, drawReplicatedStore } from './profile.ts'
 import type { EmbeddedStoreProfile, ReplicatedStoreProfile } from './profile.ts'
 import { ReplicatedStoreScenario } from './replicated-run.ts'
@@ -20,7 +21,12 @@ export const replicatedStore: Simulation<ReplicatedStoreProfile> = {
   draw: drawReplicatedStore,
   describe: (profile) =>
     `${JSON.stringify({ ...profile.store, kafkaFrom: profile.kafkaFrom })} timeoutMs=${profile.log.timeoutMs} ${describeCluster(profile)}`,
-  run: (profile, { trace }) => new ReplicatedStoreScenario(profile, trace).run(),
+  run: (profile, { trace }) => {
+    const { pipeline } = profile.store
+    return pipeline === null
+      ? new ReplicatedStoreScenario(profile, trace).run()
+      : new PipelineScenario(profile, pipeline, trace).run()
+  },
 }
 
 /** The same, but all seeds lack conditional appends, as on Apache Kafka. */

@@ -55,7 +55,10 @@ export class Messages {
   readonly #idsBySource = new Map<string, string>()
   readonly #ids = new Set<string>()
 
-  mayVanish({ id, isHandledWithoutDone = false }: Message): boolean {
+  mayVanish({
+    id,
+    isHandledWithoutDone = false,
+  }: Pick<Message, 'id' | 'isHandledWithoutDone'>): boolean {
     return isHandledWithoutDone || (this.#discards.get(id)?.possible ?? 0) > 0
   }
 
@@ -100,7 +103,7 @@ export class Messages {
   }
 
   /** Of the durable messages, none was both discarded and given to `done`, or discarded twice. */
-  checkDiscards(sent: readonly Message[], done: readonly Message[]): void {
+  checkDiscards(sent: readonly { id: string }[], done: readonly { id: string }[]): void {
     for (const [id, { confirmed }] of this.#discards) {
       const sentCount = sent.filter((it) => it.id === id).length
       const doneCount = done.filter((it) => it.id === id).length

@@ -6,6 +6,8 @@ import { TIMEOUT_MS } from '../replicated/full-nodes.ts'
 import { drawReplicated, SMALL_RESERVE } from '../replicated/profile.ts'
 import type { ReplicatedProfile } from '../replicated/profile.ts'
 import type { ProfileBounds } from '../seeds.ts'
+import { drawPipeline } from './pipeline/plan.ts'
+import type { PipelinePlan } from './pipeline/plan.ts'
 
 export const DAY_MS = 86_400_000
 
@@ -36,6 +38,8 @@ export interface StorePlan {
   readonly openingsWithoutDone: number
   /** The store is there before the programs, in version 1 of its format. */
   readonly needsMigration: boolean
+  /** If it is set, the programs are those of `pipeline/`. Of the rest, they use `snapshotBytes` and `hasWrongClock`. */
+  readonly pipeline: PipelinePlan | null
 }
 
 export interface EmbeddedStoreProfile extends EmbeddedProfile {
@@ -66,6 +70,7 @@ function drawPlan(seed: number, gapMs: number, stories: readonly (Story | null)[
     concurrency: prng.pick([2, 3, 50]),
     openingsWithoutDone: prng.pick([0, 0, 3, 6]),
     needsMigration: prng.chance(0.3),
+    pipeline: drawPipeline(seed),
   }
   // A full store would refuse the story's messages.
   return { ...plan, story: plan.sizeBytesMax > 2 ** 20 ? prng.pick(stories) : null }
@@ -98,6 +103,8 @@ export function drawReplicatedStore(
       ...node,
       properties: new Map([...node.properties, SMALL_RESERVE]),
     })),
+    // A broker's clock that goes back by minutes would delay the timers as long.
+    faultKinds: profile.faultKinds.filter((it) => it !== 'clockJump' || store.pipeline === null),
     log: { ...profile.log, mode: 'shared', ...(store.fillsDisks && { timeoutMs: TIMEOUT_MS }) },
     store,
     kafkaFrom: drawKafkaFrom(seed),

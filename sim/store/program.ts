@@ -12,10 +12,11 @@ import type { Message } from './messages.ts'
 import { DAY_MS } from './profile.ts'
 import type { Store, StoreScene } from './scene.ts'
 import { declaredSubscriber, Projection } from './subscribers.ts'
+import type { Tables } from './tables.ts'
 import { checkRanges, drawOrder, transact } from './transactions.ts'
 import type { Order } from './transactions.ts'
 
-const JUMPS_MS = [900, 3_000, 2 * DAY_MS, 365 * DAY_MS].flatMap((it) => [it, -it])
+export const JUMPS_MS = [900, 3_000, 2 * DAY_MS, 365 * DAY_MS].flatMap((it) => [it, -it])
 
 interface Opening {
   readonly store: Store
@@ -24,6 +25,38 @@ interface Opening {
   depth: number
   shallClose: boolean
   isResting: boolean
+}
+
+interface Life {
+  openAndWork(): Promise<void>
+  /** Throws the error again unless the run explains it. */
+  explain(error: unknown): unknown
+  onDeath(): void
+}
+
+/** Returns the program's first process, and gives it a new one after each crash. */
+export function keepStarting(
+  program: Pick<Program, 'machine' | 'process' | 'starts'>,
+  prng: Prng,
+  life: Life,
+): SimProcess {
+  const { machine } = program
+  if (!machine.isOn) machine.powerOn()
+  program.starts += 1
+  const process: SimProcess = machine.start('app', async () => {
+    while (!process.isDead) {
+      await life.openAndWork().catch((error: unknown) => process.isDead || life.explain(error))
+      await sleep(process.io.clock, prng.int(1, 300))
+    }
+  })
+  const restart = (): void => void (program.process = keepStarting(program, prng, life))
+  process.own({
+    die: () => {
+      life.onDeath()
+      machine.world.schedule(prng.int(1, 300), 'restart a program', restart)
+    },
+  })
+  return process
 }
 
 export class Program {
@@ -47,7 +80,11 @@ export class Program {
     this.projection = projection
     this.#scene = scene
     this.#prng = scene.world.prng(`program ${machine.name}`)
-    this.process = this.#start()
+    this.process = keepStarting(this, this.#prng, {
+      openAndWork: () => this.#openAndWork(),
+      explain: (error) => this.#explain(error),
+      onDeath: () => void (this.#opening = null),
+    })
   }
 
   get isResting(): boolean {
@@ -80,28 +117,6 @@ export class Program {
     )
   }
 
-  #start(): SimProcess {
-    if (!this.machine.isOn) this.machine.powerOn()
-    this.starts += 1
-    const process = this.machine.start('app', () => this.#main())
-    const restart = (): void => void (this.process = this.#start())
-    process.own({
-      die: () => {
-        this.#opening = null
-        this.#scene.world.schedule(this.#prng.int(1, 300), 'restart a program', restart)
-      },
-    })
-    return process
-  }
-
-  async #main(): Promise<void> {
-    const { process } = this
-    while (!process.isDead) {
-      await this.#openAndWork().catch((error: unknown) => process.isDead || this.#explain(error))
-      await sleep(process.io.clock, this.#prng.int(1, 300))
-    }
-  }
-
   async #openAndWork(): Promise<void> {
     const scene = this.#scene
     const { clock } = this.process.io
@@ -112,7 +127,7 @@ export class Program {
     const bank = declaredSubscriber(scene, clock, this.#prng, erases || snapshotBytes < 2 ** 20)
     const handlers = new Handlers(scene, this.process, this.#prng)
     const startMs = scene.world.nowMs
-    const store = await scene.host.open(this.process, {
+    const store = await scene.host.open<Tables>(this.process, {
       tables: ['rows', 'meta'],
       subscribers: hasSubscriber ? { bank } : {},
       outboxes: handlers.settings,

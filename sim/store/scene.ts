@@ -7,8 +7,8 @@ import { Model } from './model.ts'
 import type { StorePlan } from './profile.ts'
 import type { Tables } from './tables.ts'
 
-export type Store = AnyStore<Tables> & { readonly log: { readonly start: number } }
-export type Settings = StoreSettings<Tables> & { onEvent: (event: LogEvent) => void }
+export type Store<Of = Tables> = AnyStore<Of> & { readonly log: { readonly start: number } }
+export type Settings<Of = Tables> = StoreSettings<Of> & { onEvent: (event: LogEvent) => void }
 
 /** How a program declares an outbox. */
 export type Deploy = 'handles' | 'has no done' | 'only sends' | 'lacks it'
@@ -41,7 +41,7 @@ export interface Holder {
 export interface Host {
   /** Several instances share the store, so one can lose an outbox. */
   readonly isShared: boolean
-  open(process: SimProcess, settings: Settings): Promise<Store>
+  open<Of>(process: SimProcess, settings: Settings<Of>): Promise<Store<Of>>
   /** True if the faults of this seed can cause that error. */
   explains(error: LogError): boolean
   /** Called when a transaction is confirmed. */
@@ -76,13 +76,17 @@ export class StoreScene {
     this.model = new Model(plan, host.count)
   }
 
-  /** For checks in a function that the store calls, and whose errors it may drop. */
   failing<T>(checks: () => T): T {
-    try {
-      return checks()
-    } catch (error) {
-      if (error instanceof Violation) this.world.fail(error)
-      throw error
-    }
+    return failing(this.world, checks)
+  }
+}
+
+/** For checks in a function that the store calls, and whose errors it may drop. */
+export function failing<T>(world: World, checks: () => T): T {
+  try {
+    return checks()
+  } catch (error) {
+    if (error instanceof Violation) world.fail(error)
+    throw error
   }
 }

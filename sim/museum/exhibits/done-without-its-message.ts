@@ -5,7 +5,7 @@ export const doneWithoutItsMessage: Exhibit = {
   title: "An outbox's done runs although its message was discarded, or handled by another instance",
   source: 'a planted bug',
   profile: 'embedded-store',
-  needs: (run) => run.store.sendChance > 0.2,
+  needs: (run) => run.store.pipeline === null && run.store.sendChance > 0.2,
   complaint: /^(done twice|discard):/,
   seeds: 40,
   patches: [

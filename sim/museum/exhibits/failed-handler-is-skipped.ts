@@ -5,6 +5,7 @@ export const failedHandlerIsSkipped: Exhibit = {
   title: "A subscriber's position moves before its handler has succeeded",
   source: 'a planted bug',
   profile: 'embedded-store',
+  needs: (run) => run.store.pipeline === null,
   complaint: /^(skipped|order|projection):/,
   seeds: 40,
   patches: [

@@ -5,7 +5,7 @@ export const fullDiskConfirmsARead: Exhibit = {
   title: 'A caller hears of writes of its batch that the disk has then refused',
   source: 'a planted bug',
   profile: 'embedded-store',
-  needs: (run) => run.faultKinds.includes('noSpace'),
+  needs: (run) => run.store.pipeline === null && run.faultKinds.includes('noSpace'),
   complaint: /^(refused transaction|stale read|lost update):/,
   seeds: 40,
   patches: [

@@ -5,7 +5,7 @@ export const idsAgeByTheWallClock: Exhibit = {
   title: 'A wall clock that jumps ahead makes a store forget its ids',
   source: 'a planted bug',
   profile: 'embedded-store',
-  needs: (run) => run.store.hasWrongClock,
+  needs: (run) => run.store.pipeline === null && run.store.hasWrongClock,
   complaint: /^id forgotten:/,
   seeds: 40,
   patches: [

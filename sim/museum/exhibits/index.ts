@@ -89,6 +89,14 @@ import { failedHandlerIsSkipped } from './failed-handler-is-skipped.ts'
 import { doneWithoutItsMessage } from './done-without-its-message.ts'
 import { lateResultCounts } from './late-result-counts.ts'
 import { leaseOutlastsAPause } from './lease-outlasts-a-pause.ts'
+import { recordAppliedByTwo } from './record-applied-by-two.ts'
+import { inboxMissesALostEnd } from './inbox-misses-a-lost-end.ts'
+import { inboxReadsANamesake } from './inbox-reads-a-namesake.ts'
+import { batchPublishedAgain } from './batch-published-again.ts'
+import { anyMarkIsTrusted } from './any-mark-is-trusted.ts'
+import { commitBeforeItsBatchIsNamed } from './commit-before-its-batch-is-named.ts'
+import { timersByTheLocalClock } from './timers-by-the-local-clock.ts'
+import { keysOvertake } from './keys-overtake.ts'
 import { idsAgeByTheWallClock } from './ids-age-by-the-wall-clock.ts'
 import { storeAnswersWithoutSync } from './store-answers-without-sync.ts'
 import { lostRaceIsConfirmed } from './lost-race-is-confirmed.ts'
@@ -246,6 +254,14 @@ export const exhibits: readonly Exhibit[] = [
   doneWithoutItsMessage,
   lateResultCounts,
   leaseOutlastsAPause,
+  recordAppliedByTwo,
+  inboxMissesALostEnd,
+  inboxReadsANamesake,
+  batchPublishedAgain,
+  anyMarkIsTrusted,
+  commitBeforeItsBatchIsNamed,
+  timersByTheLocalClock,
+  keysOvertake,
   syncTrustsADeposedLeader,
   fencedWriterCommits,
   pipeliningPassesTheBudget,

@@ -5,7 +5,7 @@ export const leaseOutlastsAPause: Exhibit = {
   title: 'The holder of an outbox trusts its lease until it reads that another has taken it',
   source: 'a planted bug',
   profile: 'replicated-store',
-  needs: (run) => run.store.story === 'pause',
+  needs: (run) => run.store.pipeline === null && run.store.story === 'pause',
   complaint: /^two holders:/,
   seeds: 40,
   patches: [

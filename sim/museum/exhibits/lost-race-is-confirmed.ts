@@ -5,6 +5,7 @@ export const lostRaceIsConfirmed: Exhibit = {
   title: 'Without conditional appends, a store confirms a record that another has overtaken',
   source: 'a planted bug',
   profile: 'store-on-kafka',
+  needs: (run) => run.store.pipeline === null,
   complaint: /^(lost update|stale read|id forgotten|rows|position):/,
   seeds: 20,
   patches: [

@@ -5,6 +5,7 @@ export const storeAnswersWithoutSync: Exhibit = {
   title: 'A transaction that stores nothing is answered from a state that may be old',
   source: 'a planted bug',
   profile: 'replicated-store',
+  needs: (run) => run.store.pipeline === null,
   complaint: /^stale read:/,
   seeds: 40,
   patches: [

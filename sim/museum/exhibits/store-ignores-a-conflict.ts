@@ -7,7 +7,7 @@ export const storeIgnoresAConflict: Exhibit = {
   profile: 'replicated-store',
   complaint: /^(lost update|stale read|id forgotten|rows|position):/,
   seeds: 40,
-  needs: ({ kafkaFrom }) => kafkaFrom === null,
+  needs: ({ kafkaFrom, store }) => store.pipeline === null && kafkaFrom === null,
   patches: [
     {
       file: 'src/store/appender.ts',

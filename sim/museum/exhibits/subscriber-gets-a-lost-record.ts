@@ -5,6 +5,7 @@ export const subscriberGetsALostRecord: Exhibit = {
   title: 'A subscriber takes the first record of each read for one that counts',
   source: 'a planted bug',
   profile: 'store-on-kafka',
+  needs: (run) => run.store.pipeline === null,
   complaint: /^(delivery|skipped|order|lost update|ran again|position|projection):/,
   seeds: 20,
   patches: [
