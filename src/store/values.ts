@@ -3,6 +3,8 @@ import { lostByJson } from '../base/index.ts'
 import { invalid } from './errors.ts'
 
 const TIME_MS_MAX = 8.64e15
+/** From 1973 to 9999. Any other number is a duration, or has another unit. */
+const LIKELY_TIME_MS = { min: 1e11, end: Date.UTC(10_000, 0) }
 const TOPIC_NAME = /^[\w.-]{1,249}$/
 
 /**
@@ -42,11 +44,20 @@ export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === '[object Date]'
 }
 
-/** Whole milliseconds since 1970, and none before the given time. Throws LogError INVALID. */
-export function timeOf(value: unknown, action: string, option: string): number {
+/**
+ * Whole milliseconds since 1970, and none before the given time. Throws LogError INVALID.
+ *
+ * @param nowMs allows earlier times if it is early itself, as under fake timers
+ */
+export function timeOf(value: unknown, action: string, option: string, nowMs = Infinity): number {
   const timeMs = isDate(value) ? Number(value) : value
-  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= TIME_MS_MAX) return Math.ceil(timeMs)
-  const found = typeof timeMs === 'number' ? timeMs : typeof timeMs
+  let found = typeof timeMs === 'number' ? String(timeMs) : typeof timeMs
+  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= TIME_MS_MAX) {
+    const { min, end } = LIKELY_TIME_MS
+    const isLikely = timeMs >= Math.min(min, nowMs / 10) && timeMs < end
+    if (isLikely || timeMs === 0) return Math.ceil(timeMs)
+    found += `, which is in the year ${new Date(timeMs).getUTCFullYear()}`
+  }
   throw invalid(action, `${option} is ${found}, need a Date or milliseconds since 1970`)
 }
 

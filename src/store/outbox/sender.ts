@@ -87,7 +87,8 @@ export class Sender {
     const { key } = options
     if ('key' in options && typeof key !== 'string' && !isBytes(key))
       throw invalid(action, `key is ${key === null ? key : typeof key}, need a string or bytes`)
-    const atMs = 'at' in options ? timeOf(options.at, action, 'at') : null
+    const { clock } = this.#host.io
+    const atMs = 'at' in options ? timeOf(options.at, action, 'at', clock.wallMs()) : null
     const headers = checkedHeaders(action, options.headers)
     const id = this.#idOf(action, outbox, box, options)
     const sequence = this.#nextSequence(box)

@@ -118,6 +118,16 @@ onBothLogs((run) => {
 })
 
 test(
+  'a clock that begins in 1970, as fake timers do, can set a timer',
+  replicated(async (place) => {
+    place.world.machine('fake').jumpWall(-place.io.clock.wallMs())
+    const { store } = await openOn(place, 'fake', SENDS_ONLY)
+    const sent = store.transact((tx) => tx.send('mails', 'a', { at: 60_000 }))
+    await expect(sent).resolves.toHaveLength(32)
+  }),
+)
+
+test(
   "timers follow the broker's clock, whatever the instances' clocks say",
   replicated(async (place) => {
     const { world, io, events } = place
