@@ -1,5 +1,6 @@
 /** Gives a store the topics of its cluster, through Kafka's own APIs. `store/topics.ts` documents it. */
 import { partitionName } from '../../base/index.ts'
+import { listOwners, ownerText, visibleTopics } from '../../client/admin/index.ts'
 import { batchesOf, isUnreadable, sendFetch } from '../../client/consumer/index.ts'
 import type { FetchedPartition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
@@ -22,6 +23,8 @@ export class ClusterTopics implements Topics {
   readonly #client: ClusterClient
   readonly #store: string
   readonly #codec: Codec
+  /** The ids of the topics that are known to belong to no log. */
+  readonly #targetIds = new Set<string>()
 
   constructor(client: ClusterClient, store: string, codec: Codec = 'uncompressed') {
     this.#client = client
@@ -91,7 +94,7 @@ export class ClusterTopics implements Topics {
 
   async openWriter(outbox: string, name: string) {
     const client = this.#client
-    let topic = await this.#metadataOf(name)
+    let topic = await this.#targetOf(name)
     let describedMs = client.nowMs()
     const producer = await TransactionalProducer.open(client, `${this.#store}:outbox:${outbox}`)
     // An offset is deleted with its topic, and needs READ on it. So the mark is not on the target.
@@ -100,7 +103,7 @@ export class ClusterTopics implements Topics {
       mark: await producer.readMetadata(place),
       publish: async (records, metadata, mayCommit) => {
         if (client.nowMs() > describedMs + METADATA_AGE_MS) {
-          topic = await this.#metadataOf(name)
+          topic = await this.#targetOf(name)
           describedMs = client.nowMs()
         }
         const target = { topic, codec: this.#codec }
@@ -112,6 +115,24 @@ export class ClusterTopics implements Topics {
 
   async readClock(): Promise<number> {
     return (await TransactionalProducer.open(this.#client, `${this.#store}:clock`)).readClock()
+  }
+
+  /** A foreign record would stop a log for good. Of a queue's topics, only that of its jobs takes any. */
+  async #targetOf(name: string): Promise<TopicMetadata> {
+    const topic = await this.#metadataOf(name)
+    if (this.#targetIds.has(topic.topicId)) return topic
+    // To ask for names that the user may not describe would put denials into the audit log.
+    const [stem = name] = name.split('.')
+    const related = (await visibleTopics(this.#client)).filter((it) => it.startsWith(stem))
+    for (const owner of await listOwners(this.#client, related)) {
+      const isOfJobs = owner.kind === 'queue' && owner.name === name
+      if (isOfJobs || !owner.topics.some((it) => it.topic === name)) continue
+      throw new Error(
+        `That topic belongs to the ${ownerText(owner)}, which these records would damage. Give the outbox another topic`,
+      )
+    }
+    this.#targetIds.add(topic.topicId)
+    return topic
   }
 
   async #metadataOf(name: string): Promise<TopicMetadata> {

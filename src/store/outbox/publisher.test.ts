@@ -49,6 +49,22 @@ test(
   }),
 )
 
+test.each(['other', 'other.meta'])(
+  "nothing is published to '%s', which belongs to another store",
+  (topic) =>
+    replicated(async (place) => {
+      const other = await place.open({}, 'other')
+      const store = await place.open({ outboxes: { mails: { topic } } })
+      await send(store, 'a')
+      await place.world.sleep(3000)
+      await other.transact((tx) => tx.set('things', 'a', 1))
+      expect([waitingIn(store), await storedErrors(store)]).toEqual([
+        'a',
+        { 'outbox:mails': expect.stringContaining("the replicated log 'other'") as string },
+      ])
+    })(),
+)
+
 test.each([-1, 0, 2])(
   'a holder that dies after its commit repeats nothing (discarded: %i)',
   (index) =>
