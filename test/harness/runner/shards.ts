@@ -19,7 +19,10 @@ const SUBJECTS: readonly Subject[] = [
   { name: 'museum', files: /^sim\/museum\// },
   // Ten consecutive seeds have five even ones.
   { name: 'shop', files: /^test\/package\/shop\/.*\.e2e/, parts: ['life of seed \\d*[02468] '] },
-  { name: 'soak-libraries', files: /^test\/soak\/(job-queue|replicated-log|shared-node)\./ },
+  {
+    name: 'soak-libraries',
+    files: /^test\/soak\/(job-queue|replicated-log|shared-node|store-topics)\./,
+  },
   { name: 'soak-cluster', files: /^test\/soak\/(grow|scale|silent-node|kill-cluster)\./ },
   { name: 'soak-volumes', files: /^test\/soak\/sick-disk\./ },
   { name: 'soak', files: /^test\/soak\// },

@@ -1,0 +1,264 @@
+/**
+ * Three instances of a store count from topic to topic on three nodes, while they and the nodes are
+ * killed and paused, and all nodes lose their power. Java's and librdkafka's consumers read all the
+ * time, and must find each result once and in order.
+ *
+ * Then the store is restored from a backup, and then the whole cluster. No result may be lost, and
+ * one that comes again must have its id.
+ * With `--brokers apache` the nodes are Apache Kafka, and there are only kills and pauses.
+ *
+ *     node test/soak/store-topics.ts [--rounds 1] [--rate 500] [--brokers highwater|apache] [--only PATTERN] [--seed N]
+ */
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { parseArgs } from 'node:util'
+
+import { present } from '../../src/base/index.ts'
+import { checkError } from '../../src/client/index.ts'
+import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../src/protocol/index.ts'
+import { apacheCluster, restart } from '../apache/cluster/nodes.ts'
+import type { Node } from '../apache/cluster/nodes.ts'
+import { TestClient } from '../harness/client.ts'
+import { MAIN } from '../harness/command.ts'
+import { describeError, eventually } from '../harness/eventually.ts'
+import { HighwaterNode } from '../harness/highwater.ts'
+import { runOk, temporaryFolder } from '../harness/processes.ts'
+import type { Child } from '../harness/processes.ts'
+import { randomNumbers } from '../harness/random.ts'
+import { choiceOf, countOf, numberFlag } from './flags.ts'
+import { needPoweredDisks } from './needs.ts'
+import { PoweredCluster } from './powered-cluster.ts'
+import type { Note } from './rounds.ts'
+import { INPUT, OUTPUT, PARTITIONS, PATIENCE_MS, STORE } from './store-topics-judge.ts'
+import { Programs } from './store-topics-programs.ts'
+import type { Load } from './store-topics-programs.ts'
+
+export interface StoreTopicsOptions extends Load {
+  /** Each round has every fault once. The restores follow the last. */
+  readonly rounds: number
+  readonly brokers: keyof typeof SITES
+  /** Only the faults and restores whose names match. */
+  readonly only?: RegExp
+  readonly seed: number
+}
+
+/** Each resolves when its victims run again. */
+type Faults = Record<string, () => Promise<void>>
+
+interface Site {
+  readonly brokers: string
+  readonly nodes: ReadonlyArray<Node & { readonly child: Child }>
+  /** Those that only this site can have. */
+  readonly faults: Faults
+  readonly backupUrl?: string
+  close(): Promise<void>
+}
+
+const SETTINGS = {
+  'offsets.topic.num.partitions': '3',
+  'transaction.state.log.num.partitions': '3',
+  'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
+}
+/** By then another instance has the lease, or another node leads. */
+const PAUSE_MS = 10_000
+/** A fault comes so long after the work has begun, at most. */
+const STRIKE_MS_MAX = 30
+
+const SITES = {
+  async highwater(random: () => number): Promise<Site> {
+    await needPoweredDisks()
+    const backupUrl = pathToFileURL(temporaryFolder('backup')).href
+    const settings = { ...SETTINGS, 'backup.url': backupUrl, 'backup.interval.ms': '1000' }
+    const power = await PoweredCluster.start(random, { hasDefaults: true, settings })
+    const { cluster } = power
+    const faults = { 'power cut of all nodes': () => power.cut().then(() => cluster.start()) }
+    const { bootstrap: brokers, nodes } = cluster
+    return { brokers, nodes, faults, backupUrl, close: () => power.close() }
+  },
+
+  async apache(): Promise<Site> {
+    const cluster = await apacheCluster({
+      ...SETTINGS,
+      'broker.session.timeout.ms': '4000',
+      'broker.heartbeat.interval.ms': '500',
+    })
+    await cluster.start()
+    const { bootstrap: brokers, nodes } = cluster
+    const close = async () => void (await Promise.all(nodes.map((node) => node.kill())))
+    return { brokers, nodes, faults: {}, close }
+  },
+}
+
+export async function storeTopics(options: StoreTopicsOptions, note: Note): Promise<void> {
+  const { rounds, seed, only = /./ } = options
+  const random = randomNumbers(seed)
+  const site = await SITES[options.brokers](random)
+  const client = new TestClient(site.brokers)
+  let programs: Programs | undefined
+  let restored: HighwaterNode | undefined
+  try {
+    const topic = { partitions: PARTITIONS, replicationFactor: 3 }
+    for (const name of [INPUT, OUTPUT]) await client.createTopic(name, topic)
+    programs = await Programs.start(site.brokers, options)
+    await programs.catchUp()
+    const faults = Object.entries(faultsOf(site, programs, client, random))
+    for (let round = 0; round < rounds; round++) {
+      for (const [name, strike] of faults.filter(([it]) => only.test(it))) {
+        await strike()
+        note(`${name}: ${await caughtUp(programs)}`)
+      }
+    }
+    for (const [name, { repeats }] of programs.readings)
+      if (repeats.length > 0) throw new Error(`${name} has read twice: ${describeError(repeats)}`)
+
+    const { backupUrl: from } = site
+    const mayRepeat = from !== undefined && only.test('restore of the store')
+    if (mayRepeat) {
+      await restoreStore(site.brokers, from, programs)
+      note(`restore of the store: ${await caughtUp(programs)}`)
+    }
+    const busyTime = new Date().toISOString()
+    await judge(programs, (repeatCount) => repeatCount > 0 === mayRepeat, note)
+
+    if (from === undefined || !only.test('restore of the cluster')) return
+    await programs.close()
+    await Promise.all(site.nodes.map((node) => node.kill()))
+    const logDir = join(temporaryFolder('restored'), 'data')
+    await highwater('backup', 'restore', '--from', from, '--time', busyTime, '--data', logDir)
+    restored = await HighwaterNode.create({ logDir })
+    await restored.start()
+    const earlier = programs.readings
+    programs = await Programs.start(restored.bootstrap, options)
+    note(`restore of the cluster: ${await caughtUp(programs)}`)
+    await judge(programs, () => true, note)
+    for (const [name, reading] of programs.readings) {
+      const count = reading.compareIds(present(earlier.get(name), 'The consumers are the same'))
+      if (count === 0) throw new Error('The restored cluster has no earlier result')
+      note(`${name}: ${count} results have the ids that they had before`)
+    }
+  } catch (error) {
+    const nodes = site.nodes.map(({ id, child }) => `node ${id}: ${child.lastWords()}`)
+    const words = [describeError(error), programs?.lastWords(), ...nodes]
+    throw new Error(`seed ${seed}: ${words.join('\n')}`, { cause: error })
+  } finally {
+    await Promise.all([programs?.close(), client.end(), restored?.kill()])
+    await site.close()
+  }
+}
+
+function faultsOf(
+  site: Site,
+  programs: Programs,
+  client: TestClient,
+  random: () => number,
+): Faults {
+  const faults: Faults = {}
+  const during = async (work: 'counts' | 'publishes'): Promise<number> => {
+    const index = await programs.whoNext(work)
+    await sleep(random() * STRIKE_MS_MAX)
+    return index
+  }
+  for (const work of ['counts', 'publishes'] as const) {
+    faults[`kill -9 of the instance that ${work}`] = async () => {
+      const index = await during(work)
+      await programs.killInstances([index])
+      programs.startInstances([index])
+    }
+    faults[`pause of the instance that ${work}`] = async () =>
+      pause(present(programs.instances[await during(work)], 'It is one of the instances'))
+  }
+  const roles = {
+    "the store's leader": async () => (await client.state(STORE)).leader,
+    'the transaction coordinator': () => coordinatorOf(client, `${STORE}:outbox:results`),
+  }
+  for (const [role, find] of Object.entries(roles)) {
+    const victim = async () => {
+      const probe = async () => site.nodes[(await find()) - 1]
+      const node = await eventually(role, probe, PATIENCE_MS)
+      await during('publishes')
+      return node
+    }
+    faults[`kill -9 of ${role}`] = async () => {
+      const node = await victim()
+      await node.kill()
+      await restart(node)
+    }
+    faults[`pause of ${role}`] = async () => pause((await victim()).child)
+  }
+  for (const [name, strike] of Object.entries(site.faults))
+    faults[name] = () => during('publishes').then(strike)
+  return faults
+}
+
+async function coordinatorOf(client: TestClient, transactionalId: string): Promise<number> {
+  const node = await client.node((await client.state(STORE)).leader)
+  const request = { keyType: 1, coordinatorKeys: [transactionalId] }
+  const { coordinators } = await node.send(FindCoordinatorRequest, FindCoordinatorResponse, request)
+  const { errorCode, nodeId } = present(coordinators[0], 'It names the key')
+  checkError(errorCode, 'find the coordinator')
+  return nodeId
+}
+
+async function pause(child: Child): Promise<void> {
+  child.kill('SIGSTOP')
+  await sleep(PAUSE_MS)
+  child.kill('SIGCONT')
+}
+
+async function caughtUp(programs: Programs): Promise<string> {
+  const startMs = performance.now()
+  await programs.catchUp()
+  return `caught up ${((performance.now() - startMs) / 1000).toFixed(1)} s after it`
+}
+
+/** The topics stay, so the results since the point come again. */
+async function restoreStore(brokers: string, from: string, programs: Programs): Promise<void> {
+  const point = ['--from', from, '--time', new Date().toISOString(), '--log', STORE]
+  await programs.catchUp()
+  await programs.whoNext('publishes')
+  await programs.killInstances()
+  await highwater('log', 'delete', STORE, '--yes', '-b', brokers)
+  await highwater('backup', 'restore', ...point, '-b', brokers)
+  programs.startInstances()
+}
+
+async function judge(programs: Programs, allows: (repeatCount: number) => boolean, note: Note) {
+  await programs.finish()
+  for (const [name, reading] of programs.readings) {
+    reading.judge()
+    const { results, repeats } = reading
+    const text = `${name}: ${results.size} results in order, and ${repeats.length} repeats with their ids`
+    if (!allows(repeats.length)) throw new Error(`Wanted another number of repeats. ${text}`)
+    note(text)
+  }
+  note(`the instances have reported ${JSON.stringify(Object.fromEntries(programs.events))}`)
+}
+
+function highwater(...args: string[]) {
+  return runOk(process.execPath, [MAIN, ...args])
+}
+
+if (import.meta.main) {
+  const { values } = parseArgs({
+    options: {
+      rounds: numberFlag(1),
+      rate: numberFlag(500),
+      brokers: { type: 'string', default: 'highwater' },
+      only: { type: 'string', default: '.' },
+      seed: numberFlag(Date.now() % 1_000_000),
+    },
+  })
+  console.log(`seed ${values.seed}`)
+  await storeTopics(
+    {
+      rounds: countOf(values, 'rounds'),
+      rate: countOf(values, 'rate'),
+      brokers: choiceOf('brokers', values.brokers, ['highwater', 'apache']),
+      consumers: ['librdkafka', 'java'],
+      only: new RegExp(values.only),
+      seed: countOf(values, 'seed', 0),
+    },
+    console.log,
+  )
+}
