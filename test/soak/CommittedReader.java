@@ -9,7 +9,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 public class CommittedReader {
   public static void main(String[] args) {
     Map<String, Object> config =
-        Map.of("bootstrap.servers", args[0], "isolation.level", "read_committed", "auto.offset.reset", "none");
+        Map.of("bootstrap.servers", args[0], "isolation.level", "read_committed", "auto.offset.reset", "earliest");
     var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
     var partitions = new ArrayList<TopicPartition>();
     for (int topic = 2; topic < args.length; topic++) {
@@ -18,7 +18,6 @@ public class CommittedReader {
       }
     }
     consumer.assign(partitions);
-    consumer.seekToBeginning(partitions);
     while (true) {
       var lines = new StringBuilder();
       for (var record : consumer.poll(Duration.ofSeconds(1))) {

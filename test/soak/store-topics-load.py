@@ -52,9 +52,14 @@ def feed(topic, rate):
     start, count = time.monotonic(), 0
     while not stopped.wait(0.01):
         while count < (time.monotonic() - start) * int(rate):
-            write(producer, topic)
+            try:
+                write(producer, topic)
+                producer.poll(0)
+            except (KafkaException, SystemError) as error:
+                # A topic that has lost its end has also lost this producer's sequence numbers.
+                print(error, file=sys.stderr)
+                producer = Producer(PRODUCER)
             count += 1
-        producer.poll(0)
     transactions.join()
     producer.flush()
 
@@ -67,7 +72,7 @@ def mark(partitions, topic):
 
 
 def read(partitions, *topics):
-    settings = {"group.id": "unused", "enable.auto.commit": False, "auto.offset.reset": "error"}
+    settings = {"group.id": "unused", "enable.auto.commit": False, "auto.offset.reset": "earliest"}
     consumer = Consumer({**CONFIG, **settings, "isolation.level": "read_committed"})
     consumer.assign([TopicPartition(it, index, OFFSET_BEGINNING) for it in topics for index in range(int(partitions))])
     while True:

@@ -2,16 +2,20 @@
 import { EventEmitter, once } from 'node:events'
 import { join } from 'node:path'
 
+import { present } from '../../src/base/index.ts'
 import { installConfluentKafka, installJava } from '../clients/install.ts'
 import { compiled, kafkaJars, startJavaTool } from '../harness/apache.ts'
 import { eventually } from '../harness/eventually.ts'
 import { required } from '../harness/install.ts'
 import { Child, runOk } from '../harness/processes.ts'
 import { INPUT, OUTPUT, PARTITIONS, PATIENCE_MS, Reading } from './store-topics-judge.ts'
+import type { Found } from './store-topics-judge.ts'
 
 const INSTANCE = join(import.meta.dirname, 'store-topics-instance.ts')
 const LOAD = join(import.meta.dirname, 'store-topics-load.py')
 const INSTANCES = [0, 1, 2]
+/** Enough to meet each partition. */
+const NEW_INPUTS = 40
 
 export const CONSUMERS = {
   async librdkafka(args: readonly string[]): Promise<Child> {
@@ -55,13 +59,8 @@ export class Programs {
     const feeder = new Child(await python(), [LOAD, 'feed', brokers, INPUT, String(rate)])
     const programs = new Programs(brokers, feeder)
     programs.startInstances()
-    for (const name of consumers) {
-      const child = await CONSUMERS[name]([brokers, String(PARTITIONS), INPUT, OUTPUT])
-      const reading = new Reading()
-      child.onLine((line) => reading.add(line))
-      programs.readings.set(name, reading)
-      programs.#consumers.push(child)
-    }
+    for (const name of consumers)
+      programs.readings.set(name, await programs.#consume(name, INPUT, OUTPUT))
     return programs
   }
 
@@ -89,26 +88,34 @@ export class Programs {
     return index as number
   }
 
-  /** Waits until each consumer has new inputs, and then for as many results. */
+  /** Waits for new inputs, and until each consumer has their results. */
   async catchUp(): Promise<void> {
-    const readings = [...this.readings.values()]
-    const most = () => Math.max(...readings.map(({ inputs }) => inputs.length))
-    const before = most()
-    await this.#until('new inputs', ({ inputs }) => inputs.length > before + 20)
-    const wanted = most()
-    await this.#until(`${wanted} results`, ({ results }) => results.size >= wanted)
+    const { inputs } = present([...this.readings.values()][0], 'There is a consumer')
+    const before = inputs.length
+    await this.#until('new inputs', () => inputs.length > before + NEW_INPUTS)
+    const newest = inputs.slice(-NEW_INPUTS)
+    await this.#until('their results', (reading) => reading.hasResultsOf(newest))
   }
 
-  /** Ends the writers one after the other, and lets the consumers read both topics to their ends. */
-  async finish(): Promise<void> {
+  /**
+   * Ends the writers one after the other, and lets the consumers read all results.
+   *
+   * @returns the inputs that the topic has now, since a power cut may have taken some that were read
+   */
+  async finish(): Promise<readonly Found[]> {
     this.#feeder.endStdin()
     await eventually('the producer to end', () => !this.#feeder.running || undefined, PATIENCE_MS)
-    await this.#readToEnd(INPUT)
-    await this.#until('the last results', (it) => it.results.size >= it.inputs.length)
+    if ((await this.#feeder.ended).code !== 0) throw new Error('The producer has failed')
+    await this.#mark(INPUT)
+    const kept = await this.#consume('librdkafka', INPUT)
+    await this.#until('the last input', () => kept.hasEndOf(INPUT))
+    await this.#until('the last results', (reading) => reading.hasResultsOf(kept.inputs))
     for (const child of this.instances) await child.waitForOutput(/^open$/m, PATIENCE_MS)
     const ends = await Promise.all(this.instances.splice(0).map((child) => child.stop(PATIENCE_MS)))
     if (ends.some(({ code }) => code !== 0)) throw new Error('An instance has not closed in order')
-    await this.#readToEnd(OUTPUT)
+    await this.#mark(OUTPUT)
+    await this.#until('the end of the results', (reading) => reading.hasEndOf(OUTPUT))
+    return kept.inputs
   }
 
   lastWords(): string {
@@ -129,9 +136,16 @@ export class Programs {
     await Promise.all(all.map((child) => child.stop(0)))
   }
 
-  async #readToEnd(topic: string): Promise<void> {
+  async #consume(name: keyof typeof CONSUMERS, ...topics: string[]): Promise<Reading> {
+    const child = await CONSUMERS[name]([this.#brokers, String(PARTITIONS), ...topics])
+    const reading = new Reading()
+    child.onLine((line) => reading.add(line))
+    this.#consumers.push(child)
+    return reading
+  }
+
+  async #mark(topic: string): Promise<void> {
     await runOk(await python(), [LOAD, 'mark', this.#brokers, String(PARTITIONS), topic])
-    await this.#until(`the end of ${topic}`, (reading) => reading.hasEndOf(topic))
   }
 
   async #until(what: string, holds: (reading: Reading) => boolean): Promise<void> {

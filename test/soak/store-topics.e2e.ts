@@ -14,3 +14,19 @@ test(
   { tags: 'long' },
   ({ annotate }) => storeTopics({ ...options, consumers: ['librdkafka', 'java'] }, annotate),
 )
+
+test(
+  'a store skips no record after power cuts that take the end of its input',
+  { tags: 'long' },
+  ({ annotate }) =>
+    storeTopics(
+      {
+        ...options,
+        consumers: ['librdkafka', 'java'],
+        mode: 'page-cache',
+        only: /power cut/,
+        rounds: 5,
+      },
+      annotate,
+    ),
+)

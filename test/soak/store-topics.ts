@@ -5,9 +5,11 @@
  *
  * Then the store is restored from a backup, and then the whole cluster. No result may be lost, and
  * one that comes again must have its id.
+ * With `--mode page-cache` the nodes name three racks, so a power cut takes the last inputs. Those
+ * that follow at the same offsets must count.
  * With `--brokers apache` the nodes are Apache Kafka, and there are only kills and pauses.
  *
- *     node test/soak/store-topics.ts [--rounds 1] [--rate 500] [--brokers highwater|apache] [--only PATTERN] [--seed N]
+ *     node test/soak/store-topics.ts [--rounds 1] [--rate 500] [--brokers highwater|apache] [--mode flush|page-cache] [--only PATTERN] [--seed N]
  */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -34,10 +36,14 @@ import { INPUT, OUTPUT, PARTITIONS, PATIENCE_MS, STORE } from './store-topics-ju
 import { Programs } from './store-topics-programs.ts'
 import type { Load } from './store-topics-programs.ts'
 
+const MODES = ['flush', 'page-cache'] as const
+type Mode = (typeof MODES)[number]
+
 export interface StoreTopicsOptions extends Load {
   /** Each round has every fault once. The restores follow the last. */
   readonly rounds: number
   readonly brokers: keyof typeof SITES
+  readonly mode?: Mode
   /** Only the faults and restores whose names match. */
   readonly only?: RegExp
   readonly seed: number
@@ -66,11 +72,11 @@ const PAUSE_MS = 10_000
 const STRIKE_MS_MAX = 30
 
 const SITES = {
-  async highwater(random: () => number): Promise<Site> {
+  async highwater(random: () => number, mode: Mode): Promise<Site> {
     await needPoweredDisks()
     const backupUrl = pathToFileURL(temporaryFolder('backup')).href
     const settings = { ...SETTINGS, 'backup.url': backupUrl, 'backup.interval.ms': '1000' }
-    const power = await PoweredCluster.start(random, { hasDefaults: true, settings })
+    const power = await PoweredCluster.start(random, { hasDefaults: mode === 'flush', settings })
     const { cluster } = power
     const faults = { 'power cut of all nodes': () => power.cut().then(() => cluster.start()) }
     const { bootstrap: brokers, nodes } = cluster
@@ -91,9 +97,9 @@ const SITES = {
 }
 
 export async function storeTopics(options: StoreTopicsOptions, note: Note): Promise<void> {
-  const { rounds, seed, only = /./ } = options
+  const { rounds, seed, mode = 'flush', only = /./ } = options
   const random = randomNumbers(seed)
-  const site = await SITES[options.brokers](random)
+  const site = await SITES[options.brokers](random, mode)
   const client = new TestClient(site.brokers)
   let programs: Programs | undefined
   let restored: HighwaterNode | undefined
@@ -109,8 +115,7 @@ export async function storeTopics(options: StoreTopicsOptions, note: Note): Prom
         note(`${name}: ${await caughtUp(programs)}`)
       }
     }
-    for (const [name, { repeats }] of programs.readings)
-      if (repeats.length > 0) throw new Error(`${name} has read twice: ${describeError(repeats)}`)
+    checkRepeats(programs, false)
 
     const { backupUrl: from } = site
     const mayRepeat = from !== undefined && only.test('restore of the store')
@@ -119,7 +124,8 @@ export async function storeTopics(options: StoreTopicsOptions, note: Note): Prom
       note(`restore of the store: ${await caughtUp(programs)}`)
     }
     const busyTime = new Date().toISOString()
-    await judge(programs, (repeatCount) => repeatCount > 0 === mayRepeat, note)
+    await judge(programs, mode === 'page-cache', note)
+    checkRepeats(programs, mayRepeat)
 
     if (from === undefined || !only.test('restore of the cluster')) return
     await programs.close()
@@ -131,7 +137,7 @@ export async function storeTopics(options: StoreTopicsOptions, note: Note): Prom
     const earlier = programs.readings
     programs = await Programs.start(restored.bootstrap, options)
     note(`restore of the cluster: ${await caughtUp(programs)}`)
-    await judge(programs, () => true, note)
+    await judge(programs, mode === 'page-cache', note)
     for (const [name, reading] of programs.readings) {
       const count = reading.compareIds(present(earlier.get(name), 'The consumers are the same'))
       if (count === 0) throw new Error('The restored cluster has no earlier result')
@@ -223,16 +229,22 @@ async function restoreStore(brokers: string, from: string, programs: Programs): 
   programs.startInstances()
 }
 
-async function judge(programs: Programs, allows: (repeatCount: number) => boolean, note: Note) {
-  await programs.finish()
+async function judge(programs: Programs, mayLoseInputs: boolean, note: Note): Promise<void> {
+  const inputs = await programs.finish()
   for (const [name, reading] of programs.readings) {
-    reading.judge()
-    const { results, repeats } = reading
-    const text = `${name}: ${results.size} results in order, and ${repeats.length} repeats with their ids`
-    if (!allows(repeats.length)) throw new Error(`Wanted another number of repeats. ${text}`)
+    const otherCount = reading.judge(inputs)
+    const text = `${name}: ${inputs.length} inputs have their results in order, ${reading.repeats.length} came again with their ids, and ${otherCount} results have no input any more`
+    if (otherCount > 0 && !mayLoseInputs) throw new Error(text)
     note(text)
   }
   note(`the instances have reported ${JSON.stringify(Object.fromEntries(programs.events))}`)
+}
+
+function checkRepeats({ readings }: Programs, areWanted: boolean): void {
+  for (const [name, { repeats }] of readings) {
+    if (repeats.length > 0 === areWanted) continue
+    throw new Error(`${name} has read ${repeats.length} results again: ${describeError(repeats)}`)
+  }
 }
 
 function highwater(...args: string[]) {
@@ -245,6 +257,7 @@ if (import.meta.main) {
       rounds: numberFlag(1),
       rate: numberFlag(500),
       brokers: { type: 'string', default: 'highwater' },
+      mode: { type: 'string', default: 'flush' },
       only: { type: 'string', default: '.' },
       seed: numberFlag(Date.now() % 1_000_000),
     },
@@ -256,6 +269,7 @@ if (import.meta.main) {
       rate: countOf(values, 'rate'),
       brokers: choiceOf('brokers', values.brokers, ['highwater', 'apache']),
       consumers: ['librdkafka', 'java'],
+      mode: choiceOf('mode', values.mode, MODES),
       only: new RegExp(values.only),
       seed: countOf(values, 'seed', 0),
     },
