@@ -11,7 +11,7 @@ import type { Presets, Rights } from '../../src/cli/security/presets.ts'
 import { createTopic, updateFeatures } from '../../src/client/admin/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { createAllAcls } from '../../src/client/security/index.ts'
-import type { AnyStore } from '../../src/embedded/index.ts'
+import type { AnyStore, Outbox } from '../../src/embedded/index.ts'
 import { deleteQueue, FinalError, JobQueue, layoutOf } from '../../src/queue/index.ts'
 import type { QueueError } from '../../src/queue/index.ts'
 import type { JobQueueOptions } from '../../src/queue/job-queue.ts'
@@ -85,7 +85,7 @@ class Trial {
 
   /** What the node has allowed or denied her, as `READ TOPIC name`. */
   audited(result: 'allowed' | 'denied'): string[] {
-    const pattern = new RegExp(`User:alice.* is ${result} (\\w+) on (\\w+) .([\\w.-]+). for`)
+    const pattern = new RegExp(`User:alice.* is ${result} (\\w+) on (\\w+) .([\\w.:-]+). for`)
     return [...new Set(this.world.log.flatMap((it) => pattern.exec(it)?.slice(1).join(' ') ?? []))]
   }
 
@@ -298,6 +298,32 @@ const LOG_SCENES: Record<string, Scene> = {
   },
 }
 
+/** With one right on each topic. The message waits for a timer. */
+async function countFromTopicToTopic(trial: Trial, world: QueueWorld): Promise<void> {
+  for (const name of ['in', 'out']) await createTopic(world.client(), { name })
+  await trial.allow({ topic: ['in'], operation: ['read'] })
+  await trial.allow({ topic: ['out'], operation: ['write'] })
+  await world.produce('in', 'a')
+  const found: string[] = []
+  type Relay = { results: Outbox<string> }
+  await using store = await openReplicatedStore<Relay>(trial.client, 'log', {
+    tables: [],
+    inboxes: {
+      in: (tx, { value, timestampMs }) =>
+        void tx.send('results', String(value), { at: timestampMs + 10_000 }),
+    },
+    outboxes: { results: { topic: 'out' } },
+  })
+  await using _ = await openReplicatedStore<Relay>(world.client(), 'reader', {
+    tables: [],
+    inboxes: { out: (_tx, { value }) => void found.push(String(value)) },
+  })
+  await world.sleep(20_000)
+  await store.seek('in', { to: new Date(0) })
+  await world.sleep(20_000)
+  expect(found).toEqual(['"a"', '"a"'])
+}
+
 /** Each follows the scene of its role above, with a store in the log's place. */
 const STORE_SCENES: Record<string, Scene> = {
   async read(trial, world) {
@@ -346,12 +372,16 @@ const STORE_SCENES: Record<string, Scene> = {
     const id = await sender.transact((tx) => tx.send('mails', 'a'))
     expect(await sender.discard('mails', id)).toBe(true)
     await sender.close()
+    await countFromTopicToTopic(trial, world)
   },
 }
 
+/** The only prefix is that of outboxes, and the scene's is called `results`. */
 function listed(rights: readonly Rights[]): string[] {
-  return rights.flatMap(({ operations, type, names }) =>
-    operations.flatMap((operation) => names.map((name) => `${operation} ${type} ${name}`)),
+  return rights.flatMap(({ operations, type, names, isPrefixed }) =>
+    operations.flatMap((operation) =>
+      names.map((name) => `${operation} ${type} ${name}${isPrefixed ? 'results' : ''}`),
+    ),
   )
 }
 

@@ -69,8 +69,13 @@ function aclsOfRoles(flags: AclFlags, grantees: readonly Grantee[]): Acl[] {
   const acls = [
     ...queue.flatMap((name) => rightsOf('queue', presetsOfQueue(name), roles)),
     ...log.flatMap((name) => rightsOf('log', logPresets(name), roles)),
-  ].flatMap(({ operations, type, names }) =>
-    aclsOf({ grantees, resources: names.map((name) => ({ type, name })), roles: [], operations }),
+  ].flatMap(({ operations, names, ...kind }) =>
+    aclsOf({
+      grantees,
+      resources: names.map((name) => ({ ...kind, name })),
+      roles: [],
+      operations,
+    }),
   )
   return [...new Map(acls.map((acl) => [formatAcl(acl), acl])).values()]
 }

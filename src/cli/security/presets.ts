@@ -9,8 +9,9 @@ import type { Operation } from '../../security/acls/index.ts'
 /** Each of the operations on each of the resources. */
 export interface Rights {
   readonly operations: readonly Operation[]
-  readonly type: 'TOPIC' | 'GROUP'
+  readonly type: 'TOPIC' | 'GROUP' | 'TRANSACTIONAL_ID'
   readonly names: readonly string[]
+  readonly isPrefixed?: boolean
 }
 
 export interface Preset {
@@ -35,6 +36,14 @@ function onTopics(operations: readonly Operation[], ...names: string[]): Rights 
 
 function onGroups(operations: readonly Operation[], ...names: string[]): Rights {
   return { operations, type: 'GROUP', names }
+}
+
+/** A store's producers use one name for their transactional id and their group. */
+function onTransactions(name: string, isPrefixed: boolean): Rights[] {
+  return [
+    { operations: ['WRITE'], type: 'TRANSACTIONAL_ID', names: [name], isPrefixed },
+    { operations: ['READ'], type: 'GROUP', names: [name], isPrefixed },
+  ]
 }
 
 /** Throws QueueError if no queue can have this name. */
@@ -220,7 +229,11 @@ export function logPresets(name: string): Presets {
           'removeSubscriber',
         ],
         alsoAllows: ['subscribe'],
-        rights: [onTopics(['WRITE', 'DELETE'], name, meta)],
+        rights: [
+          onTopics(['WRITE', 'DELETE'], name, meta),
+          ...onTransactions(`${name}:outbox:`, true),
+          ...onTransactions(`${name}:clock`, false),
+        ],
       },
       create: {
         who: 'whoever opens the log first, unless its topics are declared',

@@ -4,8 +4,10 @@ import type { Presets, Rights } from '../../../src/cli/security/presets.ts'
 import { code, table } from '../markdown.ts'
 
 function renderRights(rights: readonly Rights[]): string {
-  const texts = rights.map(({ operations, type, names }) => {
-    const kind = type === 'TOPIC' ? '' : `the group${names.length > 1 ? 's' : ''} `
+  const texts = rights.map(({ operations, type, names, isPrefixed }) => {
+    const noun = type.toLowerCase().replace('_', ' ')
+    const literal = type === 'TOPIC' ? '' : `the ${noun}${names.length > 1 ? 's' : ''} `
+    const kind = isPrefixed ? `the ${noun}s with the prefix ` : literal
     return `${operations.join(', ')} on ${kind}${names.map(code).join(', ')}`
   })
   return texts.join('; ') || 'nothing more'
@@ -37,7 +39,7 @@ highwater acl create --allow User:shop --log orders --role write
 highwater acl create --allow User:report --log orders --role read
 \`\`\`
 
-A role is a set of ordinary ACLs with literal names, so it works on Apache Kafka too. The tables list them for other tools, such as Terraform, and \`--dry-run\` prints them for your names.
+A role is a set of ordinary ACLs, so it works on Apache Kafka too. The tables list them for other tools, such as Terraform, and \`--dry-run\` prints them for your names.
 
 Roles share ACLs. \`acl delete\` with the same flags removes all of a role's, so afterwards create the roles that shall stay again.
 
@@ -61,6 +63,7 @@ For the [log, store or state machine](../guides/replicated-log.md) \`orders\`. E
 
 ${renderPresets(logPresets('orders'))}
 
+- **A store's [inboxes and outboxes](../guides/store-and-topics.md#rights)** also need READ or WRITE on their topics. The groups and transactional ids of \`write\` serve its timers and its outboxes to topics.
 - **A program with \`follow\` that forgets \`readOnly\`** gets the warning \`log.not.writable\`, and stores no snapshot or fingerprint. The library sees to that, and the brokers cannot. So give the role only to those you trust.
 - **Who may not commit removes only its own readers.** \`removeReader\` and \`removeSubscriber\` reject with \`NOT_ALLOWED\`, unless that instance has opened the reader or run the subscriber. This guards against a mistake only. With \`follow\` or \`create\`, a program can open any name and move its position, \`keepChangesMs\` and \`readerLagMax\` count for the whole log, and \`highwater log remove-reader\` removes any reader.
 - **If a queue's \`topic\` is the log**, \`erase\` waits less with DESCRIBE on that queue's group.
