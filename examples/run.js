@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path'
 
 /** The services, with the packages that each needs to start. */
 const SERVICES = new Map([
+  ['billing', []],
   ['shop', ['fastify', '@platformatic/kafka']],
   ['wallet', ['fastify']],
 ])

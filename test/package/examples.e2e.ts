@@ -1,11 +1,13 @@
-/** The examples of the embedded log, as they ship: checked, killed in the middle of their work, and without power in the simulator. */
+/** The examples, as they ship: checked, killed in the middle of their work, and without power in the simulator. */
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../src/base/index.ts'
 import { byDepth, firstSeed, sample } from '../harness/depth.ts'
+import { pathWithNode } from '../harness/nodes.ts'
 import { Child, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
+import { bareProject } from './installed.ts'
 import { builtCheckout } from './project.ts'
 
 const SUBJECTS = ['kv', 'pages', 'cache-always', 'cache-everysec', 'cache-no', 'outbox']
@@ -92,6 +94,21 @@ describe('on a cluster', () => {
     await using kafka = await startTestCluster({ brokers: 3 })
     await run(name, kafka.bootstrap)
     expect(await run(name, kafka.bootstrap)).toContain(line)
+  })
+
+  it('in a project, one command copies the billing and runs it, and its own test passes', async () => {
+    await using kafka = await startTestCluster({ brokers: 1, topics: ['usage', 'invoices'] })
+    const project = (await bareProject()).on(await pathWithNode(process.versions.node))
+    const billing = new Child(
+      process.execPath,
+      ['node_modules/highwater/examples/run.js', 'billing', 'ada'],
+      { cwd: project.folder, env: { BROKERS: kafka.bootstrap, PERIOD_MS: '500' } },
+    )
+    await billing.waitForOutput(/^Billing 1 customers/m, OUTPUT_TIMEOUT_MS)
+    await kafka.topic('usage').seed([{ key: 'ada', value: '5' }])
+    await kafka.topic('invoices').waitFor(({ value }) => value?.includes('"units":5'))
+    expect((await billing.stop(OUTPUT_TIMEOUT_MS)).code, billing.lastWords()).toBe(0)
+    expect(await project.test(['--test', 'billing-example/billing.test.ts'])).toContain('pass 1')
   })
 
   it.each(byDepth([0], [0], [0, 3]))(
