@@ -75,8 +75,12 @@ export interface SendOptions {
    * nothing, and `cancel` takes it back. On a cluster a broker's clock counts.
    */
   readonly at?: Date | number
-  /** The record's headers in a topic, beside `hw.id`, which has the message's id. */
-  readonly headers?: Readonly<Record<string, string | Uint8Array | null>> | undefined
+  /** The record's headers in a topic, beside `hw.id`, which has the message's id. An array repeats a name. */
+  readonly headers?:
+    | Readonly<
+        Record<string, string | Uint8Array | null | ReadonlyArray<string | Uint8Array | null>>
+      >
+    | undefined
 }
 
 /** What the function of an inbox gets. It may get a record again, so do not change its bytes. */
@@ -88,7 +92,8 @@ export interface InboxRecord {
   readonly timestampMs: number
   readonly key: Buffer | null
   readonly value: Buffer | null
-  readonly headers: ReadonlyArray<{ readonly key: string; readonly value: Buffer | null }>
+  /** By name. One that is repeated has an array. */
+  readonly headers: Readonly<Record<string, Buffer | null | ReadonlyArray<Buffer | null>>>
 }
 
 /**
@@ -138,7 +143,7 @@ export interface OutboxMessage<Value> {
   /** Only if it was sent with one. */
   readonly key?: Buffer
   /** Only if it has any. */
-  readonly headers?: ReadonlyArray<{ readonly key: string; readonly value: Buffer | null }>
+  readonly headers?: InboxRecord['headers']
   /** From 1. Each instance counts its own attempts, since it has opened the store. */
   readonly attempt: number
   /**

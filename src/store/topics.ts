@@ -1,5 +1,6 @@
 /** What a store on a cluster needs of that cluster's topics. `replicated/topics` supplies it. */
 import type { InboxRecord } from './contracts.ts'
+import type { Headers } from './headers.ts'
 
 export interface TopicLayout {
   readonly id: string
@@ -15,7 +16,10 @@ export interface Place {
   readonly epoch: number
 }
 
-export type FetchedRecord = Omit<InboxRecord, 'topic' | 'partition'> & { readonly epoch: number }
+export interface FetchedRecord extends Omit<InboxRecord, 'topic' | 'partition' | 'headers'> {
+  readonly epoch: number
+  readonly headers: Headers
+}
 
 export type Fetched =
   /** `next` lies behind markers and aborted records too. */
@@ -28,7 +32,7 @@ export type Fetched =
 export interface OutgoingRecord {
   readonly key: Buffer | null
   readonly value: Buffer | null
-  readonly headers: InboxRecord['headers']
+  readonly headers: Headers
 }
 
 /** After any error it is of no further use. Open another, which fences it. */

@@ -1,8 +1,6 @@
 /** Carries a trace from a record through a transaction into a message. See docs/guides/opentelemetry.md. */
 import { errorAttributes, hostInstrumentation } from '../io/index.ts'
-import type { InboxRecord } from './contracts.ts'
-
-type Headers = InboxRecord['headers']
+import type { Headers } from './headers.ts'
 
 function attributesOf(name: string) {
   return { 'messaging.system': 'kafka', 'messaging.destination.name': name }

@@ -25,7 +25,7 @@ export const OUTPUT_BATCH_BYTES = 20_000
 const ABORT = new KafkaError(errorCodes.PRODUCER_FENCED, 'commit')
 
 export function headerOf({ headers }: InboxRecord, name: string): string | undefined {
-  return headers.find(({ key }) => key === name)?.value?.toString()
+  return headers[name]?.toString()
 }
 
 export function kindOf(record: InboxRecord): string | undefined {
@@ -34,7 +34,7 @@ export function kindOf(record: InboxRecord): string | undefined {
 
 /** All that a record has. No two are alike, even at one offset. */
 export function textOf({ partition, offset, timestampMs, key, value, headers }: InboxRecord) {
-  const fields = [key, value, ...headers.flatMap((it) => [it.key, it.value])].map(String)
+  const fields = [key, value, ...Object.entries(headers).flat()].map(String)
   return `${partition}@${offset} (${timestampMs} ${fields.join(' ')})`
 }
 
@@ -135,7 +135,10 @@ export class Topics {
         const fetched = present(partitions[0], 'It has asked for one')
         checkError(fetched.errorCode, `read '${topic}'`)
         for (const batch of batchesOf(fetched, position, -1)) {
-          for (const record of batch.records) records.push({ ...record, ...place })
+          for (const record of batch.records) {
+            const headers = Object.fromEntries(record.headers.map((it) => [it.key, it.value]))
+            records.push({ ...record, ...place, headers })
+          }
           position = batch.offsetEnd
         }
       }

@@ -2,6 +2,7 @@
 import { retryDelayMs } from '../../base/index.ts'
 import { describeThrown, hasCode, TransactionError } from '../errors.ts'
 import { ERRORS_TABLE } from '../format.ts'
+import { headersByName } from '../headers.ts'
 import { RETRY_MS } from '../loop.ts'
 import type { ServiceContext } from '../problems.ts'
 import type { FetchedRecord } from '../topics.ts'
@@ -42,7 +43,8 @@ export async function applyRecords(
 
   const applyOne = (own: OwnTransaction, partition: number, fetched: FetchedRecord): void => {
     const { offset, epoch, timestampMs, key, value, headers } = fetched
-    const record = { topic, partition, offset, timestampMs, key, value, headers }
+    const named = headersByName(headers)
+    const record = { topic, partition, offset, timestampMs, key, value, headers: named }
     const origin = `${topic},${partition},${offset},${epoch},${timestampMs}`
     inTraceOf(topic, headers, () => own.lend(origin, (tx) => apply(tx, record)))
   }

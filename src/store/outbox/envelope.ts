@@ -1,7 +1,7 @@
 /** A message's value with its key and headers, as JSON. See docs/internals/store-format.md. */
-import type { InboxRecord } from '../contracts.ts'
+import type { Headers } from '../headers.ts'
+import type { OutgoingRecord } from '../topics.ts'
 
-type Headers = InboxRecord['headers']
 /** Text, or bytes that are not UTF-8. */
 type Datum = string | { readonly base64: string }
 
@@ -17,7 +17,7 @@ export interface Envelope {
 
 const NO_HEADERS: Headers = []
 
-export function bufferOf(bytes: Uint8Array): Buffer {
+function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
@@ -57,7 +57,7 @@ export function parseEnvelope(text: string): Envelope {
 const SIMPLE_START = /^\{"key":"[^"\\]*","value":/
 
 /** The message as a record's fields. The usual envelope is cut up, which is faster than parsing it. */
-export function recordIn(text: string): Pick<InboxRecord, 'key' | 'value' | 'headers'> {
+export function recordIn(text: string): OutgoingRecord {
   if (SIMPLE_START.test(text)) {
     const keyEnd = text.indexOf('"', '{"key":"'.length)
     const value = text.slice(keyEnd + '","value":'.length, -1)

@@ -65,6 +65,31 @@ test.each(['other', 'other.meta'])(
     })(),
 )
 
+test(
+  'an inbox and a handler get headers by name, in the form that send takes',
+  replicated(async (place) => {
+    await addTopic(place, 'out')
+    let handled: object | undefined
+    const store = await place.open({
+      inboxes: {
+        out(tx, record) {
+          const { 'hw.id': _id, ...headers } = record.headers
+          tx.send('letters', 'b', { headers })
+        },
+      },
+      outboxes: {
+        mails: { topic: 'out' },
+        letters: { handle: ({ headers }) => void (handled = headers) },
+      },
+    })
+    const [a, b] = [Buffer.from('a'), Buffer.from([0xff])]
+    const headers = { type: a, none: null, via: [a, null, b], ['__proto__']: b }
+    await store.transact((tx) => tx.send('mails', 'a', { headers }))
+    await place.world.sleep(3000)
+    expect(Object.entries(handled ?? {})).toEqual(Object.entries(headers))
+  }),
+)
+
 test.each([-1, 0, 2])(
   'a holder that dies after its commit repeats nothing (discarded: %i)',
   (index) =>

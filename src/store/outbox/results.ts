@@ -7,6 +7,7 @@
 import { retryDelayMs } from '../../base/index.ts'
 import { Wakeup } from '../../io/index.ts'
 import { describeThrown } from '../errors.ts'
+import { headerList } from '../headers.ts'
 import { RETRY_MS } from '../loop.ts'
 import type { ServiceContext } from '../problems.ts'
 import { inTraceOf } from '../tracing.ts'
@@ -175,7 +176,7 @@ export class Results {
       const message = newMessage()
       const run = () => handler.done?.(tx, text === undefined ? text : JSON.parse(text), message)
       const returned =
-        handler.done && message.headers ? inTraceOf(name, message.headers, run) : run()
+        handler.done && message.headers ? inTraceOf(name, headerList(message.headers), run) : run()
       if (returned instanceof Error) throw returned
       return returned
     })

@@ -1,19 +1,18 @@
 /** Writes the messages and timers of one run of a transaction. */
-import { isRootPrototype } from '../../base/index.ts'
 import { checkOptions } from '../../machine/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
-import type { InboxRecord, SendOptions } from '../contracts.ts'
+import type { SendOptions } from '../contracts.ts'
 import { invalid } from '../errors.ts'
+import { checkedHeaders } from '../headers.ts'
 import type { StoreHost } from '../host.ts'
 import { withTrace } from '../tracing.ts'
 import { isBytes, textOf, timeOf } from '../values.ts'
 import { checkOutbox } from '../view.ts'
-import { bufferOf, envelopeText } from './envelope.ts'
+import { envelopeText } from './envelope.ts'
 import {
   derivedId,
   DONE_TABLE,
   envelopeTable,
-  ID_HEADER,
   MESSAGE_ID,
   messageKey,
   nextSequence,
@@ -191,18 +190,4 @@ export class Sender {
 export function checkMessageId(action: string, id: unknown): void {
   if (typeof id !== 'string' || !MESSAGE_ID.test(id))
     throw invalid(action, 'need its id of 32 hexadecimal digits, as send and list give it')
-}
-
-function checkedHeaders(action: string, headers: unknown): InboxRecord['headers'] {
-  if (headers === undefined) return []
-  const prototype: unknown =
-    typeof headers === 'object' && headers && Object.getPrototypeOf(headers)
-  if (!headers || (prototype !== null && !(prototype && isRootPrototype(prototype))))
-    throw invalid(action, "headers needs an object such as { type: 'invoice' }")
-  return Object.entries(headers).map(([key, value]: [string, unknown]) => {
-    if (key === ID_HEADER) throw invalid(action, `the header ${ID_HEADER} is for the message's id`)
-    if (typeof value === 'string') return { key, value: Buffer.from(value) }
-    if (value === null || isBytes(value)) return { key, value: value && bufferOf(value) }
-    throw invalid(action, `the header '${key}' is ${typeof value}, need a string, bytes or null`)
-  })
 }

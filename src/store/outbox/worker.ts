@@ -9,6 +9,7 @@ import { assert, retryDelayMs } from '../../base/index.ts'
 import { within } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { describeThrown } from '../errors.ts'
+import { headerList, headersByName } from '../headers.ts'
 import { Loop, RETRY_MS } from '../loop.ts'
 import { inTraceOf } from '../tracing.ts'
 import { bytesOf, headersIn, keyTextIn, parseEnvelope, valueIn } from './envelope.ts'
@@ -174,14 +175,14 @@ export class Worker {
         ...parseMessageKey(task.key),
         value: valueIn(envelope),
         ...(envelope.key !== undefined && { key: bytesOf(envelope.key) }),
-        ...(envelope.headers && { headers: headersIn(envelope) }),
+        ...(envelope.headers && { headers: headersByName(headersIn(envelope)) }),
         attempt,
         signal,
       }
     }
     const handle = (message: Message): unknown =>
       message.headers
-        ? inTraceOf(name, message.headers, () => handler.handle(message))
+        ? inTraceOf(name, headerList(message.headers), () => handler.handle(message))
         : handler.handle(message)
     const timer = io.clock.after(handler.timeoutMs, () => {
       const problem = `It has run longer than its timeoutMs of ${handler.timeoutMs}`
