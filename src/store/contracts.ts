@@ -142,8 +142,8 @@ export interface OutboxMessage<Value> {
   readonly value: Value
   /** Only if it was sent with one. */
   readonly key?: Buffer
-  /** Only if it has any. */
-  readonly headers?: InboxRecord['headers']
+  /** By name, and only if it has any. One that is repeated has an array. */
+  readonly headers?: Readonly<Record<string, Buffer | null | ReadonlyArray<Buffer | null>>>
   /** From 1. Each instance counts its own attempts, since it has opened the store. */
   readonly attempt: number
   /**
