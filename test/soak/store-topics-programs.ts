@@ -49,6 +49,7 @@ export class Programs {
   readonly #feeder: Child
   readonly #consumers: Child[] = []
   readonly #work = new EventEmitter()
+  #isClosed = false
 
   private constructor(brokers: string, feeder: Child) {
     this.#brokers = brokers
@@ -132,6 +133,7 @@ export class Programs {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     const all = [this.#feeder, ...this.instances, ...this.#consumers]
     await Promise.all(all.map((child) => child.stop(0)))
   }
@@ -139,7 +141,8 @@ export class Programs {
   async #consume(name: keyof typeof CONSUMERS, ...topics: string[]): Promise<Reading> {
     const child = await CONSUMERS[name]([this.#brokers, String(PARTITIONS), ...topics])
     const reading = new Reading()
-    child.onLine((line) => reading.add(line))
+    // A kill may cut its last line short.
+    child.onLine((line) => this.#isClosed || reading.add(line))
     this.#consumers.push(child)
     return reading
   }
