@@ -27,8 +27,8 @@ export class Cursor {
   askedLeaderId: number | null = null
   fetchAtMs = 0
   fetchFailureCount = 0
-  /** When it was last reported that it cannot go on. */
-  reportedMs = -Infinity
+  /** By event: when it was last reported that it cannot go on. */
+  readonly reportedMs = new Map<string, number>()
   /** The records from `first` to `last` get a transaction each, and none before `dueMs`. */
   suspects: { first: number; last: number; dueMs: number; failureCount: number } | null = null
 

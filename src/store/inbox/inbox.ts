@@ -43,7 +43,7 @@ export class Inbox {
   /** Infinity while a request is under way. */
   #describeAtMs = 0
   #describeFailureCount = 0
-  #reportedMs = -Infinity
+  readonly #reportedMs = new Map<string, number>()
   /** The state's revision when the cursors were last compared with its rows. */
   #revision = -1
   #applying: Promise<void> | null = null
@@ -260,15 +260,13 @@ export class Inbox {
   #report(cursor: Cursor | null, event: 'log.inbox.failed' | 'log.inbox.stopped', message: string) {
     const { io, machine, name, report, problems } = this.#context
     const nowMs = io.clock.monotonicMs()
-    if (this.#loop.isStopped || nowMs < (cursor?.reportedMs ?? this.#reportedMs) + RETRY_MS.max)
-      return
+    const reportedMs = cursor?.reportedMs ?? this.#reportedMs
+    if (this.#loop.isStopped || nowMs < (reportedMs.get(event) ?? -Infinity) + RETRY_MS.max) return
+    reportedMs.set(event, nowMs)
     report({ level: 'error', event, message })
-    if (cursor === null) {
-      this.#reportedMs = nowMs
+    if (cursor === null)
       return problems.note(this.#table, message, () => this.#describeFailureCount > 0)
-    }
     const { partition, text } = cursor
-    cursor.reportedMs = nowMs
     const waits = (): boolean =>
       machine.state.tables.get(this.#table)?.get(String(partition)) === text
     problems.note(partitionSubject(name, partition), message, waits)
