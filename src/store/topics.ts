@@ -12,7 +12,7 @@ export interface TopicLayout {
 export interface Place {
   /** Of the next record. */
   readonly offset: number
-  /** The leader epoch of the record before it; -1 if unknown. */
+  /** The leader epoch of the record before it, or a later one that has reached this offset; -1 if unknown. */
   readonly epoch: number
 }
 
@@ -51,7 +51,7 @@ export interface Topics {
     topic: string,
     partitions: readonly number[],
     at: 'start' | 'end' | number,
-  ): Promise<number[]>
+  ): Promise<Place[]>
   /** Committed records, from one leader, which waits a moment for some. The result is by partition. */
   fetch(
     topic: string,

@@ -3,9 +3,9 @@ import { partitionName } from '../../base/index.ts'
 import { listOwners, ownerText, visibleTopics } from '../../client/admin/index.ts'
 import { batchesOf, isUnreadable, sendFetch } from '../../client/consumer/index.ts'
 import type { FetchedPartition } from '../../client/consumer/index.ts'
-import { checkError, KafkaError } from '../../client/index.ts'
+import { askLeaders, checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
-import { END, listOffsets, START } from '../../client/offsets/index.ts'
+import { END, offsetsOnNode, START } from '../../client/offsets/index.ts'
 import { TransactionalProducer } from '../../client/transactional/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Codec } from '../../records/index.ts'
@@ -40,14 +40,25 @@ export class ClusterTopics implements Topics {
 
   async offsets(topic: string, partitions: readonly number[], at: 'start' | 'end' | number) {
     const all = partitions.map((partition) => ({ topic, partition }))
-    const list = (timestampMs: number) =>
-      listOffsets(this.#client, all, timestampMs, 'read_committed')
+    const client = this.#client
+    const list = async (timestampMs: number): Promise<Map<number, Place>> => {
+      const answers = await askLeaders(client, all, (node, items) =>
+        offsetsOnNode(client, node, items, timestampMs, 'read_committed'),
+      )
+      for (const it of answers) checkError(it.errorCode, `find the offsets of ${partitionName(it)}`)
+      return new Map(
+        answers.map(({ partition, offset, leaderEpoch }) => [
+          partition,
+          { offset, epoch: at === 'start' ? -1 : leaderEpoch },
+        ]),
+      )
+    }
     // The end comes first, so that a record which arrives between the two is not passed over.
     const bounds = await list(at === 'start' ? START : END)
     const found = typeof at === 'number' ? await list(at) : bounds
-    return all.map((it) => {
-      const offset = found.get(partitionName(it)) ?? -1
-      return offset >= 0 ? offset : (bounds.get(partitionName(it)) as number)
+    return partitions.map((it) => {
+      const place = found.get(it)
+      return place !== undefined && place.offset >= 0 ? place : (bounds.get(it) as Place)
     })
   }
 
@@ -144,9 +155,9 @@ export class ClusterTopics implements Topics {
   async #read(fetched: FetchedPartition, from: Place): Promise<Fetched> {
     const { topic, partitionIndex, errorCode, divergingEpoch } = fetched
     if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
-      const [start = 0] = await this.offsets(topic, [partitionIndex], 'start')
-      const [end = 0] = await this.offsets(topic, [partitionIndex], 'end')
-      return { kind: 'outOfRange', start, end }
+      const [start] = await this.offsets(topic, [partitionIndex], 'start')
+      const [end] = await this.offsets(topic, [partitionIndex], 'end')
+      return { kind: 'outOfRange', start: start?.offset ?? 0, end: end?.offset ?? 0 }
     }
     checkError(errorCode, `fetch offset ${from.offset} of ${partitionName(topic, partitionIndex)}`)
     const { epoch, endOffset } = divergingEpoch

@@ -212,6 +212,52 @@ describe('an inbox', { tags: 'ci' }, () => {
     }),
   )
 
+  test.each(['end', 'an offset', 'a time', 'from'])(
+    'notices a lost end before its first record, if %s has set its position',
+    (way) =>
+      replicated(async (place) => {
+        const { world } = place
+        await addTopic(place, 'in', 1, { 'flush.before.ack': 'false' })
+        await produce(place, 'in', 'ab')
+        await world.sleep(10)
+        const time = new Date(place.io.clock.wallMs())
+        const from = way === 'from' ? time : undefined
+        const first = await place.open({ inboxes: { in: { apply() {}, from } } })
+        await world.sleep(1000)
+        await first.close()
+        const to = { end: 'end' as const, 'an offset': 2, 'a time': time }[way]
+        if (to) await seekOf(await place.open())('in', { to, partition: 0 })
+        world.node(1).machine.powerCut(0)
+        world.node(1).machine.powerOn()
+        await world.start(1)
+        await produce(place, 'in', 'xyz')
+        const store = await place.open(APPENDS)
+        await world.sleep(3000)
+        expect([appliedIn(store), place.events()]).toEqual(['xyz', ['log.inbox.rewound']])
+      })(),
+  )
+
+  test.each(['', 'ab'])(
+    'goes on after a seek in a leader epoch without records, behind %j',
+    (letters) =>
+      replicated(async (place) => {
+        const { world } = place
+        const restart = async (): Promise<void> => {
+          world.node(1).machine.powerCut()
+          world.node(1).machine.powerOn()
+          await world.start(1)
+        }
+        await (await openWith(place, letters)).close()
+        await restart()
+        await seekOf(await place.open())('in', { to: 'end' })
+        await restart()
+        await produce(place, 'in', 'x')
+        const store = await place.open(APPENDS)
+        await world.sleep(3000)
+        expect([appliedIn(store), place.events()]).toEqual([`${letters}x`, []])
+      })(),
+  )
+
   test(
     'gives a record that comes again the same ids, and each record its own',
     replicated(async (place) => {

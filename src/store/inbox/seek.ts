@@ -6,7 +6,7 @@ import { invalid, messageOfThrown } from '../errors.ts'
 import { ERRORS_TABLE } from '../format.ts'
 import type { StoreContext } from '../host.ts'
 import type { ServiceContext } from '../problems.ts'
-import type { TopicLayout, Topics } from '../topics.ts'
+import type { Place, TopicLayout, Topics } from '../topics.ts'
 import type { Transactor } from '../transactor.ts'
 import { isDate, timeOf } from '../values.ts'
 import { inboxTable, partitionSubject, positionText } from './format.ts'
@@ -19,13 +19,13 @@ async function offsetsAt(
   topics: Topics,
   partitions: readonly number[],
   at: 'start' | 'end' | number,
-): Promise<number[] | null> {
+): Promise<Place[] | null> {
   if (typeof at !== 'number' || at <= Math.ceil(nowMs?.() ?? io.clock.wallMs()))
     return topics.offsets(name, partitions, at)
   // A record of that time shows that this clock is behind.
   const ends = await topics.offsets(name, partitions, 'end')
-  const offsets = await topics.offsets(name, partitions, at)
-  return offsets.some((offset, index) => offset < (ends[index] ?? 0)) ? offsets : null
+  const places = await topics.offsets(name, partitions, at)
+  return places.some(({ offset }, index) => offset < (ends[index]?.offset ?? 0)) ? places : null
 }
 
 /** Gives each partition a position that has none. One that was added later begins at its first offset. */
@@ -44,8 +44,8 @@ export async function addPositions(
     const isNew = own.count(table) === 0
     for (const partition of all) {
       if (own.get(table, String(partition)) !== undefined) continue
-      const offset = isNew ? (firsts[partition] ?? 0) : 0
-      own.put(table, String(partition), positionText(id, { offset, epoch: -1 }))
+      const place = (isNew ? firsts[partition] : undefined) ?? { offset: 0, epoch: -1 }
+      own.put(table, String(partition), positionText(id, place))
     }
   })
 }
@@ -87,16 +87,20 @@ export async function seek(
     if (partition !== undefined && !machine.state.tables.has(table))
       throw invalid(action, 'it has no positions yet. Seek in all partitions first')
     const chosen = partition === undefined ? all : [partition]
-    const offsets = await offsetsAt(context, cluster, chosen, at)
-    if (offsets === null)
+    const places = await offsetsAt(context, cluster, chosen, at)
+    if (places === null)
       throw invalid(action, "that time has not come yet. Seek then, or now to 'end'")
     if (isOffset) {
-      const [[start = 0], [end = 0]] = [offsets, await cluster.offsets(topic, chosen, 'end')]
-      if (!Number.isInteger(to) || to < start || to > end)
-        throw invalid(action, `partition ${partition} has the offsets ${start} to ${end}`)
-      offsets[0] = to
+      const [start] = places as [Place]
+      const [end] = (await cluster.offsets(topic, chosen, 'end')) as [Place]
+      if (!Number.isInteger(to) || to < start.offset || to > end.offset)
+        throw invalid(
+          action,
+          `partition ${partition} has the offsets ${start.offset} to ${end.offset}`,
+        )
+      places[0] = { ...end, offset: to }
     }
-    return { id, found: chosen.map((it, i) => ({ partition: it, offset: offsets[i] as number })) }
+    return { id, found: chosen.map((it, i) => ({ partition: it, ...(places[i] as Place) })) }
   }
   const { id, found } = await find(await topics()).catch((error: unknown) => {
     if (error instanceof LogError) throw error
@@ -112,8 +116,7 @@ export async function seek(
       own.remove(table, String(key))
       own.remove(ERRORS_TABLE, partitionSubject(topic, key))
     }
-    for (const it of found)
-      own.put(table, String(it.partition), positionText(id, { offset: it.offset, epoch: -1 }))
+    for (const it of found) own.put(table, String(it.partition), positionText(id, it))
   })
-  return found
+  return found.map((it) => ({ partition: it.partition, offset: it.offset }))
 }
