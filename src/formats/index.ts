@@ -2,4 +2,4 @@
 export { InvalidSchema } from './format.ts'
 export type { Comparison, Dependency, Direction, Format, Incompatibility } from './format.ts'
 export { isJsonArray, isJsonObject, JsonNumber, printJson, readJson } from './json-text.ts'
-export type { Json, JsonObject } from './json-text.ts'
+export type { Json, JsonArray, JsonObject } from './json-text.ts'

@@ -68,6 +68,8 @@ export function readJson(text: string, { allowsComments = false, isRecord = fals
   if (text.startsWith('\uFEFF')) {
     throw new InvalidSchema('it begins with a byte order mark, which JSON does not allow')
   }
+  const usual = isRecord ? new UsualJson(text).read() : undefined
+  if (usual !== undefined) return usual
   const outermost: Json[] = []
   const open: (Json[] | Map<string, Json>)[] = [outermost]
   const repeated: [key: string, earlier: Json, later: Json][] = []
@@ -108,6 +110,114 @@ export function readJson(text: string, { allowsComments = false, isRecord = fals
   const lost = repeated.find(([, earlier, later]) => printJson(earlier) !== printJson(later))
   if (lost) throw new InvalidSchema(`it has two values for the key ${quote(lost[0])}`)
   return outermost[0] ?? null
+}
+
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+const WORDS = [true, false, null].map((value) => ({ value, text: String(value) }))
+const [SPACE, TAB, NEWLINE, RETURN] = [0x20, 0x09, 0x0a, 0x0d]
+const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a]
+const [ARRAY_BEGIN, ARRAY_END, OBJECT_BEGIN, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d]
+
+/**
+ * Reads records several times faster than the library. Its methods give undefined for an error, a
+ * repeated key or deep nesting, and leave those to the library.
+ */
+class UsualJson {
+  readonly #text: string
+  #at = 0
+
+  constructor(text: string) {
+    this.#text = text
+  }
+
+  read(): Json | undefined {
+    const value = this.#value(0)
+    return this.#peek() < 0 ? value : undefined
+  }
+
+  #value(depth: number): Json | undefined {
+    if (this.#skip(QUOTE)) return this.#string()
+    if (depth > NESTING_MAX) return undefined
+    if (this.#skip(OBJECT_BEGIN)) return this.#object(depth + 1)
+    if (this.#skip(ARRAY_BEGIN)) return this.#array(depth + 1)
+    const start = this.#at
+    NUMBER.lastIndex = start
+    if (NUMBER.test(this.#text)) {
+      this.#at = NUMBER.lastIndex
+      return new JsonNumber(this.#text.slice(start, this.#at))
+    }
+    const word = WORDS.find(({ text }) => this.#text.startsWith(text, start))
+    this.#at += word?.text.length ?? 0
+    return word?.value
+  }
+
+  #object(depth: number): JsonObject | undefined {
+    const object = new Map<string, Json>()
+    if (this.#skip(OBJECT_END)) return object
+    do {
+      const key = this.#skip(QUOTE) ? this.#string() : undefined
+      if (key === undefined || !this.#skip(COLON)) return undefined
+      const value = this.#value(depth)
+      if (value === undefined || object.size === object.set(key, value).size) return undefined
+    } while (this.#skip(COMMA))
+    return this.#skip(OBJECT_END) ? object : undefined
+  }
+
+  #array(depth: number): JsonArray | undefined {
+    const array: Json[] = []
+    if (this.#skip(ARRAY_END)) return array
+    do {
+      const value = this.#value(depth)
+      if (value === undefined) return undefined
+      array.push(value)
+    } while (this.#skip(COMMA))
+    return this.#skip(ARRAY_END) ? array : undefined
+  }
+
+  /** Begins after the opening quote. */
+  #string(): string | undefined {
+    const text = this.#text
+    const start = this.#at
+    let hasEscapes = false
+    for (let at = start; at < text.length; at++) {
+      const code = text.charCodeAt(at)
+      if (code === QUOTE) {
+        this.#at = at + 1
+        return hasEscapes ? unquote(text.slice(start - 1, at + 1)) : text.slice(start, at)
+      }
+      if (code < SPACE) break
+      if (code === BACKSLASH) {
+        hasEscapes = true
+        at += 1
+      }
+    }
+    return undefined
+  }
+
+  /** Passes white space, and then this character if it is next. */
+  #skip(code: number): boolean {
+    if (this.#peek() !== code) return false
+    this.#at += 1
+    return true
+  }
+
+  /** Passes white space. Returns the next character, or -1 at the end. */
+  #peek(): number {
+    for (; this.#at < this.#text.length; this.#at++) {
+      const code = this.#text.charCodeAt(this.#at)
+      if (code !== SPACE && code !== TAB && code !== NEWLINE && code !== RETURN) return code
+    }
+    return -1
+  }
+}
+
+function unquote(json: string): string | undefined {
+  try {
+    return JSON.parse(json) as string
+  } catch {
+    // An escape is invalid.
+    return undefined
+  }
 }
 
 /** `Format.isLongerThan` for JSON. It leaves errors to {@link readJson}. */
