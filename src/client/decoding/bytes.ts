@@ -5,6 +5,34 @@ const INDENT_MAX = 40
 /** Undefined in a browser. Node's own functions are many times faster than the portable ones. */
 const NODE = globalThis.process?.getBuiltinModule('node:buffer')
 
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
+const LATIN1 = NODE ? null : new TextDecoder('latin1')
+
+/** Bytes that the caller must fill. Node cuts small ones from a pool, so they share their `buffer`. */
+export function allocate(size: number): Uint8Array {
+  return NODE ? NODE.Buffer.allocUnsafe(size) : new Uint8Array(size)
+}
+
+export function fromText(text: string): Uint8Array {
+  return NODE ? NODE.Buffer.from(text) : new TextEncoder().encode(text)
+}
+
+/** Bytes that are no UTF-8 become U+FFFD, and the text between them stays as it is. */
+export function lossyText(bytes: Uint8Array): string {
+  return UTF8.decode(bytes)
+}
+
+/** One character for each byte, so that positions agree. Which one differs above 127 between runtimes. */
+export function toChars(bytes: Uint8Array): string {
+  return LATIN1?.decode(bytes) ?? asBuffer(bytes).toString('latin1')
+}
+
+/** Only in Node. */
+function asBuffer(bytes: Uint8Array) {
+  if (NODE.Buffer.isBuffer(bytes)) return bytes
+  return NODE.Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
 export function fromBase64(base64: string): Uint8Array<ArrayBuffer> {
   const binary = atob(base64)
   const bytes = new Uint8Array(binary.length)
@@ -13,7 +41,7 @@ export function fromBase64(base64: string): Uint8Array<ArrayBuffer> {
 }
 
 export function toBase64(bytes: Uint8Array): string {
-  if (NODE) return NODE.Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+  if (NODE) return asBuffer(bytes).toString('base64')
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
 }
 
@@ -38,7 +66,7 @@ export function fromHex(text: string): Uint8Array {
 export function toText(bytes: Uint8Array, isCut = false): string | null {
   if (NODE && !isCut) {
     if (!NODE.isUtf8(bytes)) return null
-    return NODE.Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
+    return asBuffer(bytes).toString()
   }
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, {
@@ -72,7 +100,7 @@ export function unescapeJson(json: string): string {
 
 /** Puts valid JSON on one line, and changes only white space. */
 export function compactJson(json: string): string {
-  if (!/[\n\r]/.test(json)) return json
+  if (!json.includes('\n') && !json.includes('\r')) return json
   return json.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1')
 }
 

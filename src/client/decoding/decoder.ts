@@ -1,6 +1,6 @@
 /** Decodes the keys and values of fetched records. The automatic order is: registry frame, number. */
 import { compactJson, toHex } from './bytes.ts'
-import { frameOf } from './frame.ts'
+import { frameOf, partOf } from './frame.ts'
 import type { Frame } from './frame.ts'
 import type { LineRecord } from './json-line.ts'
 import { guessNumber, showNumber } from './numbers.ts'
@@ -45,7 +45,6 @@ export type DecodedRecord<R> = R & Pick<LineRecord, 'decoded'>
 
 type Lookup = Compiled | { readonly error: unknown; readonly retryMs: number }
 
-const PARTS = ['key', 'value'] as const
 /** A registry that is down must not cost a timeout for each batch. */
 const RETRY_MS = 30_000
 /** Binary data that only looks framed can name any number of ids. */
@@ -83,8 +82,8 @@ export class RecordDecoder {
     const limit = new OutputLimit(sizeBytes, BATCH_CHARS)
     const result: Array<DecodedRecord<R>> = []
     for (const record of records) {
-      const missing = ofTopic === null ? this.#missingSchemas(record) : []
-      if (missing.length > 0) await Promise.all(missing.map((id) => this.#load(id)))
+      const loading = ofTopic === null ? this.#loadFor(record) : null
+      if (loading !== null) await loading
       const decoded = ofTopic
         ? attempt(record, 'record', () => ofTopic(record))
         : {
@@ -109,7 +108,8 @@ export class RecordDecoder {
     const ofTopic = key === 'auto' && value === 'auto' ? await decoderOf(topic) : null
     if (this.#schemas.size > SCHEMAS_MAX) this.#schemas.clear()
     for (const record of ofTopic === null ? records : []) {
-      for (const id of this.#missingSchemas(record)) await this.#load(id)
+      const loading = this.#loadFor(record)
+      if (loading !== null) await loading
     }
     return (record, part) => {
       try {
@@ -117,7 +117,8 @@ export class RecordDecoder {
         const shown = this.#show(record, part)
         // Another batch may have cleared the schemas meanwhile.
         return (
-          shown ?? (this.#options[part] === 'auto' && frameOf(record, part) ? 'undecoded' : null)
+          shown ??
+          (partOf(this.#options, part) === 'auto' && frameOf(record, part) ? 'undecoded' : null)
         )
       } catch (error) {
         const reason = (error as Error).message
@@ -127,15 +128,21 @@ export class RecordDecoder {
     }
   }
 
-  #missingSchemas(record: LineRecord): SchemaId[] {
-    const missing = []
-    for (const part of PARTS) {
-      const id = this.#options[part] === 'auto' ? frameOf(record, part)?.id : undefined
-      if (id === undefined) continue
-      const known = this.#schemas.get(id)
-      if (!known || ('error' in known && known.retryMs < this.#options.nowMs())) missing.push(id)
-    }
-    return missing
+  /** The id of the schema that must be loaded before this part is decoded, if any. */
+  #missingSchema(record: LineRecord, part: Part): SchemaId | undefined {
+    const id = partOf(this.#options, part) === 'auto' ? frameOf(record, part)?.id : undefined
+    if (id === undefined) return undefined
+    const known = this.#schemas.get(id)
+    const isMissing = !known || ('error' in known && known.retryMs < this.#options.nowMs())
+    return isMissing ? id : undefined
+  }
+
+  /** Null if no schema is missing, so that most records cost no `await`. */
+  #loadFor(record: LineRecord): Promise<unknown> | null {
+    const key = this.#missingSchema(record, 'key')
+    const value = this.#missingSchema(record, 'value')
+    if (key === undefined && value === undefined) return null
+    return Promise.all([key, value].filter((id) => id !== undefined).map((id) => this.#load(id)))
   }
 
   async #load(id: SchemaId): Promise<void> {
@@ -145,7 +152,7 @@ export class RecordDecoder {
   }
 
   #showWithin(record: LineRecord, part: Part, limit: OutputLimit): Shown | null {
-    if (record[part] === null || this.#options[part] === 'raw') return null
+    if (partOf(record, part) === null || partOf(this.#options, part) === 'raw') return null
     limit.check()
     const shown = this.#show(record, part)
     limit.count(limit.chars, shown?.text ?? '')
@@ -153,8 +160,8 @@ export class RecordDecoder {
   }
 
   #show(record: LineRecord, part: Part): Shown | null {
-    const bytes = record[part]
-    const reading = this.#options[part]
+    const bytes = partOf(record, part)
+    const reading = partOf(this.#options, part)
     if (bytes === null || reading === 'raw') return null
     if (reading === 'hex') return { format: 'hex', text: toHex(bytes), isJson: false }
     if (reading === 'auto') return this.#showAutomatically(bytes, frameOf(record, part))

@@ -1,5 +1,5 @@
 /** How Confluent's serializers say which schema a key or value has. Pure. */
-import { toUuid } from './bytes.ts'
+import { allocate, toUuid } from './bytes.ts'
 import type { LineRecord } from './json-line.ts'
 import type { Part, SchemaId } from './schema.ts'
 
@@ -20,14 +20,21 @@ export function readFrame(bytes: Uint8Array, header: Uint8Array | null): Frame |
     return { id, payload: Uint8Array.from([...header.subarray(17), ...bytes]) }
   }
   if (bytes[0] !== 0 || bytes.length < 5) return null
-  const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1)
+  let id = 0
+  for (let at = 1; at < 5; at++) id = 256 * id + (bytes[at] ?? 0)
   // No schema has id 0, but small 64-bit integers begin with five zeros.
   return id === 0 ? null : { id, payload: bytes.subarray(5) }
 }
 
+/** `record[part]`, but several times faster. */
+export function partOf<T>(parts: { readonly key: T; readonly value: T }, part: Part): T {
+  return part === 'key' ? parts.key : parts.value
+}
+
 /** Null if the key or value names no schema. */
 export function frameOf(record: Pick<LineRecord, Part | 'headers'>, part: Part): Frame | null {
-  const bytes = record[part]
+  const bytes = partOf(record, part)
+  if (record.headers.length === 0) return bytes && readFrame(bytes, null)
   const name = part === 'key' ? '__key_schema_id' : '__value_schema_id'
   return (
     bytes && readFrame(bytes, record.headers.findLast(({ key }) => key === name)?.value ?? null)
@@ -35,8 +42,9 @@ export function frameOf(record: Pick<LineRecord, Part | 'headers'>, part: Part):
 }
 
 export function writeFrame(id: number, payload: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(5 + payload.length)
-  new DataView(bytes.buffer).setUint32(1, id)
+  const bytes = allocate(5 + payload.length)
+  bytes[0] = 0
+  for (let at = 1; at < 5; at++) bytes[at] = id >>> (32 - 8 * at)
   bytes.set(payload, 5)
   return bytes
 }

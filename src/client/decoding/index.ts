@@ -5,16 +5,19 @@
 export {
   fromBase64,
   fromHex,
+  fromText,
   indentJson,
   isJson,
+  lossyText,
   toBase64,
+  toChars,
   toHex,
   toText,
   unescapeJson,
 } from './bytes.ts'
 export { RecordDecoder } from './decoder.ts'
 export type { Compiled, DecodedRecord, Problem, Reading, TopicDecoder } from './decoder.ts'
-export { frameOf, readFrame, writeFrame } from './frame.ts'
+export { frameOf, partOf, readFrame, writeFrame } from './frame.ts'
 export { bytesToJson, toJsonLine } from './json-line.ts'
 export type { LineRecord } from './json-line.ts'
 export { encodeNumber, guessNumber, isNumberFormat, NUMBER_FORMATS, numberOf } from './numbers.ts'

@@ -30,6 +30,12 @@ export class OutputLimit {
     return text
   }
 
+  /** Counts characters that were not counted before. Throws above the limit. */
+  add(chars: number): void {
+    this.#chars += chars
+    this.check()
+  }
+
   /** Throws if the limit has been passed. */
   check(): void {
     if (this.#chars <= this.#charsMax) return

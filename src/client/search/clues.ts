@@ -2,13 +2,13 @@
  * Rules records out without decoding them. Avro stores a string as its UTF-8 and an integer as its
  * zigzag varint, so a record without these bytes cannot have that value in a field. Pure.
  */
-import { frameOf } from '../decoding/index.ts'
+import { frameOf, lossyText } from '../decoding/index.ts'
 import type { Codec, LineRecord, SchemaId } from '../decoding/index.ts'
 import { shapeOf } from './avro-shape.ts'
 import { kindsAt } from './field.ts'
 import type { Filter } from './filter.ts'
 import type { Decode, Matcher, Verdict } from './matcher.ts'
-import { finderOf, hasBytes, lossyText } from './text.ts'
+import { finderOf, hasBytes } from './text.ts'
 
 /** A value that matches contains the text or the bytes. With neither, no value matches. */
 export interface Clue {

@@ -2,12 +2,14 @@
  * Judges records by a filter. It decodes nothing itself, and asks for a decoded key or value only
  * when the stored bytes do not settle the question. Pure.
  */
-import { numberOf, unescapeJson } from '../decoding/index.ts'
+import { lossyText, numberOf, partOf, unescapeJson } from '../decoding/index.ts'
 import type { LineRecord, Part, Shown } from '../decoding/index.ts'
 import { shapeOf } from './avro-shape.ts'
 import { documentOf, fieldTest, kindsAt, valuesAt } from './field.ts'
 import type { Filter, Named, PathsSeen } from './filter.ts'
-import { equalTo, finderOf, hasBytes, lossyText, parseShownHex } from './text.ts'
+import { scannerOf } from './scan.ts'
+import type { MayHaveText } from './scan.ts'
+import { equalTo, finderOf, hasBytes, parseShownHex } from './text.ts'
 
 /**
  * Decodes a part of a record. Null: it is shown as it is stored. `undecoded`: it needs a schema that
@@ -22,10 +24,14 @@ export type Verdict = boolean | null
 
 type Condition = (record: LineRecord, show: Show) => Verdict
 
+const PARTS = ['key', 'value'] as const
+
 export class Matcher {
   readonly paths: PathsSeen = Object.create(null) as PathsSeen
   /** The cheapest first. */
   readonly #conditions: Condition[] = []
+  readonly #scanner: ReturnType<typeof scannerOf> | null
+  #mayHaveText: MayHaveText = () => true
 
   /** @param showsHex values are shown as hex even if they are text */
   constructor(filter: Filter, showsHex = false) {
@@ -38,14 +44,23 @@ export class Matcher {
     conditions.push(...headers.map((header) => hasHeader(header, ignoresCase)))
     if (key !== undefined) conditions.push(hasKey(key, ignoresCase))
     if (fields.length > 0) conditions.push(hasFields(fields, this.paths, ignoresCase))
-    if (text) conditions.push(hasText(text, showsHex, ignoresCase))
+    if (text) conditions.push(hasText(text, (it) => this.#mayHaveText(it), showsHex, ignoresCase))
+    this.#scanner = text ? scannerOf(text, ignoresCase) : null
+  }
+
+  /** Makes judging the records of this batch faster. It changes no verdict. */
+  scan(records: readonly LineRecord[]): void {
+    if (this.#scanner !== null) this.#mayHaveText = this.#scanner(records)
   }
 
   /** Decodes each part at most once. */
   judge(record: LineRecord, decode: Decode): Verdict {
-    const shown: { [P in Part]?: ReturnType<Show> } = {}
+    let key: ReturnType<Show> | undefined
+    let value: ReturnType<Show> | undefined
     const showOnce: Show = (part) =>
-      (shown[part] ??= (record[part] && decode(record, part)) ?? 'plain')
+      part === 'key'
+        ? (key ??= (record.key && decode(record, part)) ?? 'plain')
+        : (value ??= (record.value && decode(record, part)) ?? 'plain')
     let verdict: Verdict = true
     for (const condition of this.#conditions) {
       const holds = condition(record, showOnce)
@@ -113,13 +128,18 @@ function hasFields(fields: readonly Named[], paths: PathsSeen, ignoresCase?: boo
   }
 }
 
-function hasText(wanted: string, showsHex: boolean, ignoresCase?: boolean): Condition {
+function hasText(
+  wanted: string,
+  mayHaveText: MayHaveText,
+  showsHex: boolean,
+  ignoresCase?: boolean,
+): Condition {
   const finder = finderOf(wanted, ignoresCase)
   const hex = parseShownHex(ignoresCase ? wanted.trim().toLowerCase() : wanted.trim())
   const isInText = (text: string): boolean =>
     finder.test(text) || (/\\[u/]/.test(text) && finder.test(unescapeJson(text)))
   const isStored = (bytes: Uint8Array | null): boolean =>
-    bytes !== null && isInText(lossyText(bytes))
+    bytes !== null && mayHaveText(bytes) && isInText(lossyText(bytes))
   const isInHex = (bytes: Uint8Array | null, isHex = false): boolean =>
     hex !== null && bytes !== null && hasBytes(bytes, hex) && (isHex || isBinary(lossyText(bytes)))
   return (record, show) => {
@@ -129,12 +149,13 @@ function hasText(wanted: string, showsHex: boolean, ignoresCase?: boolean): Cond
     )
       return true
     let verdict: Verdict = false
-    for (const part of ['key', 'value'] as const) {
+    for (const part of PARTS) {
       const shown = show(part)
       const decoded = typeof shown === 'object' ? shown : null
       if (decoded && isInText(decoded.text)) return true
       // What a schema decodes is not shown as hex, so `42` must not find its byte 0x42.
-      if (!decoded?.codec && isInHex(record[part], showsHex && part === 'value')) return true
+      if (!decoded?.codec && isInHex(partOf(record, part), showsHex && part === 'value'))
+        return true
       if (shown === 'undecoded') verdict = null
     }
     return verdict

@@ -1,7 +1,7 @@
 /** Compares text. Every pattern here is made of literal text, so none backtracks. Pure. */
 
 /** What a text that was copied from the screen may be in a record: the page indents JSON, and escapes control characters. */
-function spellingsOf(search: string): string[] {
+export function spellingsOf(search: string): string[] {
   const unescaped = search.replaceAll(/\\u([\da-f]{4})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 16)),
   )
@@ -22,13 +22,6 @@ export function equalTo(wanted: string, ignoresCase = false): (text: string) => 
   if (!ignoresCase) return (text) => text === wanted
   const pattern = new RegExp(`^${literal(wanted)}$`, 'iu')
   return (text) => pattern.test(text)
-}
-
-const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
-
-/** Bytes that are no UTF-8 become U+FFFD, and the text between them stays as it is. */
-export function lossyText(bytes: Uint8Array): string {
-  return UTF8.decode(bytes)
 }
 
 /** The bytes of hex as the page shows it, `00 ff`. Null for other text. */

@@ -11,7 +11,7 @@ import type { AvroSchema } from './types.ts'
 
 export { parseAvro } from './parse.ts'
 export { isNamed, labelOf } from './types.ts'
-export type { AvroType, Branch, RecordType } from './types.ts'
+export type { AvroType, Branch, EnumType, RecordType } from './types.ts'
 
 export const avroFormat: Format<AvroSchema> = {
   isLongerThan: isJsonLongerThan,

@@ -1,13 +1,17 @@
 /** The primitive values of the section "Binary Encoding" in Avro's specification 1.12. Pure. */
-
-const ENCODER = new TextEncoder()
-const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
+import { allocate, fromText, lossyText } from '../bytes.ts'
 
 /** So many bytes of a varint hold 49 bits, which a JavaScript number keeps. */
 const SMALL_VARINT_BYTES = 7
 const VARINT_BYTES_MAX = 10
-/** Up to this size, a loop over ASCII is faster than a call of the decoder or the encoder. */
-const SHORT_TEXT_BYTES = 16
+/** Twice an integer below this is still exact. */
+const SMALL_INTEGER_END = 2 ** 52
+/** Up to this length, a loop over ASCII is faster than a call of the encoder. */
+const SHORT_TEXT_LENGTH = 64
+const FLOAT_BYTES = { float: 4, double: 8 }
+/** Floats pass through here, because a new view for each is slow. */
+const FLOAT = new DataView(new ArrayBuffer(8))
+const [SPACE, QUOTE, BACKSLASH] = [0x20, 0x22, 0x5c]
 
 /** Every method throws if the bytes end too early. */
 export class AvroInput {
@@ -51,9 +55,8 @@ export class AvroInput {
   }
 
   float(type: 'float' | 'double'): number {
-    const { buffer, byteOffset } = this.fixed(type === 'float' ? 4 : 8)
-    const view = new DataView(buffer, byteOffset)
-    return type === 'float' ? view.getFloat32(0, true) : view.getFloat64(0, true)
+    for (let at = 0, size = FLOAT_BYTES[type]; at < size; at++) FLOAT.setUint8(at, this.byte())
+    return type === 'float' ? FLOAT.getFloat32(0, true) : FLOAT.getFloat64(0, true)
   }
 
   fixed(size: number): Uint8Array {
@@ -64,18 +67,14 @@ export class AvroInput {
     return this.fixed(this.count())
   }
 
-  string(): string {
-    const size = this.count()
-    const start = this.#pass(size)
-    let text = ''
-    for (let at = start; at < this.position; at++) {
-      const byte = this.#bytes[at] ?? 0
-      if (byte > 127 || size > SHORT_TEXT_BYTES) {
-        return DECODER.decode(this.#bytes.subarray(start, this.position))
-      }
-      text += String.fromCharCode(byte)
-    }
-    return text
+  /** Reads a string, and writes it as JSON. Returns how many characters that has. */
+  quoteTo(output: AvroOutput): number {
+    const start = this.#pass(this.count())
+    const end = this.position
+    if (output.quotePlain(this.#bytes, start, end)) return end - start + 2
+    const json = JSON.stringify(lossyText(this.#bytes.subarray(start, end)))
+    output.text(json)
+    return json.length
   }
 
   /** Returns the position before. */
@@ -88,13 +87,17 @@ export class AvroInput {
   }
 }
 
+/** Gathers the bytes of Avro's values, or those of their JSON. */
 export class AvroOutput {
   /** Setting it back drops what was written since. */
   position = 0
   #bytes = new Uint8Array(64)
 
+  /** Returns a copy of what was written. */
   finish(): Uint8Array {
-    return this.#bytes.subarray(0, this.position)
+    const bytes = allocate(this.position)
+    bytes.set(this.#bytes.subarray(0, this.position))
+    return bytes
   }
 
   byte(value: number): void {
@@ -103,17 +106,20 @@ export class AvroOutput {
   }
 
   integer(value: number | bigint): void {
+    if (typeof value === 'number' && Math.abs(value) < SMALL_INTEGER_END) {
+      let small = value < 0 ? -2 * value - 1 : 2 * value
+      for (; small > 127; small = Math.floor(small / 128)) this.byte((small & 127) | 128)
+      return this.byte(small)
+    }
     let rest = (BigInt(value) << 1n) ^ (BigInt(value) >> 63n)
     for (; rest > 127n; rest >>= 7n) this.byte(Number(rest & 127n) | 128)
     this.byte(Number(rest))
   }
 
   float(value: number, type: 'float' | 'double'): void {
-    this.#reserve(8)
-    const view = new DataView(this.#bytes.buffer, this.position)
-    if (type === 'float') view.setFloat32(0, value, true)
-    else view.setFloat64(0, value, true)
-    this.position += type === 'float' ? 4 : 8
+    if (type === 'float') FLOAT.setFloat32(0, value, true)
+    else FLOAT.setFloat64(0, value, true)
+    for (let at = 0, size = FLOAT_BYTES[type]; at < size; at++) this.byte(FLOAT.getUint8(at))
   }
 
   fixed(bytes: Uint8Array): void {
@@ -128,10 +134,55 @@ export class AvroOutput {
   }
 
   string(text: string): void {
-    if (text.length > SHORT_TEXT_BYTES || /[^ -~]/.test(text))
-      return this.bytes(ENCODER.encode(text))
+    const start = this.position
     this.integer(text.length)
-    for (let index = 0; index < text.length; index++) this.byte(text.charCodeAt(index))
+    if (this.#shortAscii(text)) return
+    this.position = start
+    this.bytes(fromText(text))
+  }
+
+  /** As UTF-8, without its size. */
+  text(text: string): void {
+    if (!this.#shortAscii(text)) this.fixed(fromText(text))
+  }
+
+  /** Removes what was written from this position on, and returns it as text. */
+  takeText(start: number): string {
+    const text = lossyText(this.#bytes.subarray(start, this.position))
+    this.position = start
+    return text
+  }
+
+  /** Writes the bytes in quotes, if they are ASCII that needs no escape in JSON. Otherwise returns false. */
+  quotePlain(source: Uint8Array, start: number, end: number): boolean {
+    this.#reserve(end - start + 2)
+    const bytes = this.#bytes
+    let at = this.position
+    bytes[at++] = QUOTE
+    for (let index = start; index < end; index++) {
+      const byte = source[index] ?? 0
+      if (byte < SPACE || byte > 127 || byte === QUOTE || byte === BACKSLASH) return false
+      bytes[at++] = byte
+    }
+    bytes[at++] = QUOTE
+    this.position = at
+    return true
+  }
+
+  /** Writes nothing, and returns false, for any other text. */
+  #shortAscii(text: string): boolean {
+    const { length } = text
+    if (length > SHORT_TEXT_LENGTH) return false
+    this.#reserve(length)
+    const bytes = this.#bytes
+    const at = this.position
+    for (let index = 0; index < length; index++) {
+      const code = text.charCodeAt(index)
+      if (code > 127) return false
+      bytes[at + index] = code
+    }
+    this.position = at + length
+    return true
   }
 
   #reserve(size: number): void {

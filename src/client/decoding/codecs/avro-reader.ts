@@ -1,63 +1,85 @@
 /** Turns Avro's binary encoding into JSON. Pure. */
 import { labelOf } from '../../../formats/avro/index.ts'
-import type { AvroType, Branch, RecordType } from '../../../formats/avro/index.ts'
+import type { AvroType, Branch, EnumType, RecordType } from '../../../formats/avro/index.ts'
 import { OutputLimit } from '../output-limit.ts'
-import { doubleText, floatText, objectText } from '../values.ts'
-import { AvroInput } from './avro-binary.ts'
+import { doubleText, floatText } from '../values.ts'
+import { AvroInput, AvroOutput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'
+import { oncePer } from './once-per.ts'
 
 /** In one value. A null takes no byte, so a few bytes that do not fit their schema could ask for billions. */
 const EMPTY_ITEMS_MAX = 100_000
 
+/** Each field's type, and the JSON before its value. */
+const fieldsOf = oncePer(({ fields }: RecordType) =>
+  Array.from(fields.values(), ({ name, type }, index) => ({
+    before: [index > 0 ? ',' : '', JSON.stringify(name), ':'].join(''),
+    type,
+  })),
+)
+const symbolsOf = oncePer(({ symbols }: EnumType) =>
+  Array.from(symbols, (it) => JSON.stringify(it)),
+)
+const openingOf = oncePer((branch: Branch) => ['{', JSON.stringify(labelOf(branch)), ':'].join(''))
+
+/** All values share it. Joining many small strings instead is much slower. */
+let shared = new AvroOutput()
+/** After more than this, its memory is given back. */
+const SHARED_BYTES_MAX = 1024 * 1024
+
 /** The JSON of the one value that fills `bytes`. Throws if they do not fit the type. */
 export function readAsJson(type: AvroType, bytes: Uint8Array): string {
   const input = new AvroInput(bytes)
-  const json = new Reader(input, new OutputLimit(bytes.length)).json(type)
+  const output = shared
+  output.position = 0
+  try {
+    new Reader(input, output, new OutputLimit(bytes.length)).value(type)
+  } finally {
+    if (output.position > SHARED_BYTES_MAX) shared = new AvroOutput()
+  }
   if (!input.isAtEnd) throw new Error('trailing data')
-  return json
+  return output.takeText(0)
 }
 
 class Reader {
   readonly #input: AvroInput
+  readonly #output: AvroOutput
   readonly #limit: OutputLimit
   #emptyItems = 0
 
-  constructor(input: AvroInput, limit: OutputLimit) {
-    this.#limit = limit
+  constructor(input: AvroInput, output: AvroOutput, limit: OutputLimit) {
     this.#input = input
+    this.#output = output
+    this.#limit = limit
   }
 
-  json(type: AvroType): string {
-    return this.#limit.count(this.#limit.chars, this.#json(type))
-  }
-
-  #json(type: AvroType): string {
+  value(type: AvroType): void {
     const input = this.#input
     switch (type.kind) {
+      case 'string':
+        return this.#string()
       case 'null':
-        return 'null'
+        return this.#write('null')
       case 'boolean':
-        return String(input.byte() !== 0)
+        return this.#write(input.byte() === 0 ? 'false' : 'true')
       case 'int':
       case 'long': {
         const value = input.integer()
-        return logicalOf(type)?.show(BigInt(value)) ?? String(value)
+        return this.#write(logicalOf(type)?.show(BigInt(value)) ?? String(value))
       }
       case 'float':
-        return floatText(input.float('float'))
+        return this.#write(floatText(input.float('float')))
       case 'double':
-        return doubleText(input.float('double'))
-      case 'string':
-        return JSON.stringify(input.string())
+        return this.#write(doubleText(input.float('double')))
       case 'bytes':
       case 'fixed': {
         const bytes = type.kind === 'fixed' ? input.fixed(type.size) : input.bytes()
-        return logicalOf(type)?.show(bytes) ?? bytesText(bytes)
+        return this.#write(logicalOf(type)?.show(bytes) ?? bytesText(bytes))
       }
       case 'enum':
-        return JSON.stringify(this.#choose([...type.symbols], 'enum'))
+        return this.#write(this.#choose(symbolsOf(type), 'enum'))
       case 'array':
-        return `[${this.#items(() => this.json(type.element)).join()}]`
+        return this.#array(type.element)
       case 'map':
         return this.#map(type.element)
       case 'record':
@@ -67,23 +89,54 @@ class Reader {
     }
   }
 
-  /** A search spends most of its time here, so it builds no list for `objectText`. */
-  #record({ fields }: RecordType): string {
-    let text = ''
-    for (const { name, type } of fields.values()) {
-      text += `${text && ','}${JSON.stringify(name)}:${this.json(type)}`
+  #write(json: string): void {
+    this.#limit.add(json.length)
+    this.#output.text(json)
+  }
+
+  #string(): void {
+    this.#limit.add(this.#input.quoteTo(this.#output))
+  }
+
+  #record(record: RecordType): void {
+    this.#write('{')
+    for (const { before, type } of fieldsOf(record)) {
+      this.#write(before)
+      this.value(type)
     }
-    return `{${text}}`
+    this.#write('}')
+  }
+
+  #array(itemsType: AvroType): void {
+    this.#write('[')
+    this.#items(() => this.value(itemsType))
+    this.#write(']')
   }
 
   /** Of two entries with the same key, the later one counts. */
-  #map(valuesType: AvroType): string {
-    const entry = () => [this.#input.string(), this.json(valuesType)] as const
-    return objectText([...new Map(this.#items(entry))])
+  #map(valuesType: AvroType): void {
+    const output = this.#output
+    const entries = new Map<string, string>()
+    this.#write('{')
+    const start = output.position
+    this.#items(() => {
+      // The commas come when the entries are joined.
+      output.position = start
+      this.#string()
+      const key = output.takeText(start)
+      this.#write(':')
+      this.value(valuesType)
+      entries.set(key, key + output.takeText(start))
+    })
+    output.text([...entries.values()].join())
+    this.#write('}')
   }
 
-  #branch(branch: Branch): string {
-    return branch.kind === 'null' ? 'null' : objectText([[labelOf(branch), this.json(branch)]])
+  #branch(branch: Branch): void {
+    if (branch.kind === 'null') return this.value(branch)
+    this.#write(openingOf(branch))
+    this.value(branch)
+    this.#write('}')
   }
 
   #choose<Choice>(choices: readonly Choice[], kind: string): Choice {
@@ -94,20 +147,21 @@ class Reader {
   }
 
   /** The section "Arrays" of Avro's specification: blocks with a count, until one has none. */
-  #items<Item>(readItem: () => Item): Item[] {
+  #items(readItem: () => void): void {
     const input = this.#input
-    const items: Item[] = []
+    let isFirst = true
     for (let count = input.count(); count !== 0; count = input.count()) {
       // After a negative count stands the size of the block.
       if (count < 0) input.count()
       for (let left = Math.abs(count); left > 0; left--) {
         const start = input.position
-        items.push(readItem())
+        if (!isFirst) this.#write(',')
+        isFirst = false
+        readItem()
         if (input.position === start && ++this.#emptyItems > EMPTY_ITEMS_MAX)
           throw new Error(`truncated buffer, or more than ${EMPTY_ITEMS_MAX} empty items`)
       }
     }
-    return items
   }
 }
 

@@ -1,19 +1,30 @@
 /** Turns JSON into Avro's binary encoding. It throws rather than round a number or drop a field. Pure. */
 import { isNamed, labelOf } from '../../../formats/avro/index.ts'
-import type { AvroType, Branch, RecordType } from '../../../formats/avro/index.ts'
+import type { AvroType, Branch, EnumType, RecordType } from '../../../formats/avro/index.ts'
 import { isJsonArray, isJsonObject, JsonNumber } from '../../../formats/index.ts'
-import type { Json, JsonObject } from '../../../formats/index.ts'
+import type { Json, JsonArray, JsonObject } from '../../../formats/index.ts'
 import { parseDecimal } from '../values.ts'
 import { AvroOutput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'
 import type { Logical } from './avro-logical.ts'
 import { cannotHold, floatOf, integerOf, MisfitError, textOf } from './input.ts'
+import { oncePer } from './once-per.ts'
 
-/** Throws {@link MisfitError}. */
-export function writeAvro(type: AvroType, given: Json): Uint8Array {
+const indexesOf = oncePer(
+  ({ symbols }: EnumType) => new Map<Json, number>(Array.from(symbols, (it, index) => [it, index])),
+)
+const withoutNull = oncePer((all: readonly Branch[]) => all.filter(({ kind }) => kind !== 'null'))
+
+/** The function that it returns throws {@link MisfitError}. */
+export function avroWriter(type: AvroType): (given: Json) => Uint8Array {
   const output = new AvroOutput()
-  new Writer(output, false).write(type, given, isNamed(type) ? type.name.full : 'the value')
-  return output.finish()
+  const writer = new Writer(output, false)
+  const path = isNamed(type) ? type.name.full : 'the value'
+  return (given) => {
+    output.position = 0
+    writer.write(type, given, path)
+    return output.finish()
+  }
 }
 
 class Writer {
@@ -51,15 +62,15 @@ class Writer {
       case 'fixed':
         return this.#bytes(type, given, path)
       case 'enum': {
-        const index = typeof given === 'string' ? [...type.symbols].indexOf(given) : -1
-        if (index >= 0) output.integer(index)
-        return index >= 0
+        const index = indexesOf(type).get(given)
+        if (index !== undefined) output.integer(index)
+        return index !== undefined
       }
       case 'array':
-        if (isJsonArray(given)) this.#items(type.element, [...given.entries()], path)
+        if (isJsonArray(given)) this.#items(type.element, given, path)
         return isJsonArray(given)
       case 'map':
-        if (isJsonObject(given)) this.#items(type.element, [...given], path)
+        if (isJsonObject(given)) this.#items(type.element, given, path)
         return isJsonObject(given)
       case 'record':
         if (isJsonObject(given)) this.#record(type, given, path)
@@ -73,11 +84,12 @@ class Writer {
 
   /** A date or a time can also be given as its integer, and a long as a string. */
   #integer(type: Branch, given: Json): boolean {
-    const meant = this.#isDefault ? null : logicalOf(type)?.take(textOf(given) ?? '')
-    const isPlain = given instanceof JsonNumber || (type.kind === 'long' && !this.#isDefault)
-    const value = meant ?? (isPlain ? integerOf(given) : null)
-    if (typeof value !== 'bigint') return false
-    if (BigInt.asIntN(type.kind === 'int' ? 32 : 64, value) !== value) return false
+    const isNumber = given instanceof JsonNumber
+    const meant = this.#isDefault || isNumber ? null : logicalOf(type)?.take(textOf(given) ?? '')
+    const isPlain = isNumber || (type.kind === 'long' && !this.#isDefault)
+    const value = typeof meant === 'bigint' ? meant : isPlain ? integerOf(given) : null
+    const end = type.kind === 'int' ? 2 ** 31 : 2 ** 63
+    if (value === null || value < -end || value >= end) return false
     this.#output.integer(value)
     return true
   }
@@ -107,15 +119,16 @@ class Writer {
   }
 
   /** One block, and the empty one that ends them. The key of an array's item is its index. */
-  #items(type: AvroType, entries: ReadonlyArray<[number | string, Json]>, path: string): void {
-    if (entries.length > 0) this.#output.integer(entries.length)
-    for (const [key, item] of entries) {
+  #items(type: AvroType, given: JsonArray | JsonObject, path: string): void {
+    const count = isJsonArray(given) ? given.length : given.size
+    if (count > 0) this.#output.integer(count)
+    given.forEach((item: Json, key: number | string) => {
       if (typeof key === 'string') {
         if (!key.isWellFormed()) throw cannotHold(`a key of ${path}`, key)
         this.#output.string(key)
       }
       this.write(type, item, `${path}.${key}`)
-    }
+    })
     this.#output.integer(0)
   }
 
@@ -137,7 +150,7 @@ class Writer {
   /** An optional value need not name its branch, because its union has only one besides null. */
   #union(branches: readonly Branch[], given: Json, path: string): boolean {
     const [[label, inner] = ['', null]] = isJsonObject(given) && given.size === 1 ? given : []
-    const others = branches.filter(({ kind }) => kind !== 'null')
+    const others = withoutNull(branches)
     const isOptional = others.length === 1
     const named = (isOptional ? others : branches).find((it) => labelOf(it) === label)
     const implied =

@@ -5,14 +5,15 @@ import { readJson } from '../../../formats/index.ts'
 import type { Codec, FieldType, Schema } from '../schema.ts'
 import { logicalOf } from './avro-logical.ts'
 import { readAsJson } from './avro-reader.ts'
-import { writeAvro } from './avro-writer.ts'
+import { avroWriter } from './avro-writer.ts'
 
 export function avroCodec({ text, references }: Schema): Codec {
   const { root } = parseAvro(text, references, 'records')
+  const write = avroWriter(root)
   return {
     avroType: root,
     decode: (bytes) => readAsJson(root, bytes),
-    encode: (json) => writeAvro(root, readJson(json, { isRecord: true })),
+    encode: (json) => write(readJson(json, { isRecord: true })),
     typeOfField(name) {
       const type = root.kind === 'record' ? root.fields.get(name)?.type : undefined
       if (type === undefined) return undefined

@@ -15,10 +15,14 @@ export function textOf(given: Json): string | null {
   return given instanceof JsonNumber ? given.text : typeof given === 'string' ? given : null
 }
 
-/** A whole number in any spelling, such as `1e3` or `"1000"`. Null for other JSON. */
-export function integerOf(given: Json): bigint | null {
+/**
+ * A whole number in any spelling, such as `1e3` or `"1000"`. Null for other JSON.
+ * One that is written with few digits is no bigint, because those are slow.
+ */
+export function integerOf(given: Json): number | bigint | null {
   const text = textOf(given) ?? ''
-  if (/^-?\d+$/.test(text)) return BigInt(text)
+  // Adding 0 turns -0 into 0.
+  if (/^-?\d+$/.test(text)) return text.length <= 15 ? Number(text) + 0 : BigInt(text)
   const decimal = parseDecimal(text)
   return decimal && atScale(decimal, 0)
 }

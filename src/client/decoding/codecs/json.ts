@@ -1,21 +1,22 @@
 /** With a JSON Schema, the payload is the JSON itself. Only its syntax is checked. */
-import { isJson } from '../bytes.ts'
+import { fromText, isJson } from '../bytes.ts'
 import type { Codec, FieldType, Schema } from '../schema.ts'
 
 type Node = Readonly<Record<string, unknown>>
 
 /** References may form a loop. */
 const DEPTH_MAX = 8
+const DECODER = new TextDecoder()
 
 export function jsonCodec({ text }: Schema): Codec {
   return {
     decode(bytes) {
-      const json = new TextDecoder().decode(bytes)
+      const json = DECODER.decode(bytes)
       if (isJson(json)) return json
       throw new Error('the text is not JSON')
     },
     encode(json) {
-      if (isJson(json)) return new TextEncoder().encode(json)
+      if (isJson(json)) return fromText(json)
       throw new Error('the text is not JSON')
     },
     typeOfField(name) {

@@ -236,7 +236,7 @@ function plainScalarOf({ scalar }: Member, given: Json): Scalar | null {
   const value = integerOf(given)
   const [min = 0n, max = 0n] = SCALARS.get(scalar)?.range ?? []
   if (value === null || value < min || value > max) return null
-  return scalar.endsWith('64') ? value : Number(value)
+  return scalar.endsWith('64') ? BigInt(value) : Number(value)
 }
 
 /** It may have the alphabet for URLs, and need not be padded. */
