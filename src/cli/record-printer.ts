@@ -80,16 +80,5 @@ function writerFor(format: string, nullText: string, isForTerminal: boolean): Wr
     nullText,
     isForTerminal,
   })
-  return (out, source, record) => compiled.write(out, source, asShown(record))
-}
-
-/** The record with its decoded text in place of its bytes, so that `%S` and `%R` measure what `%s` prints. */
-function asShown(record: DecodedRecord<ConsumedRecord>): ConsumedRecord {
-  if (record.decoded === undefined) return record
-  const { key, value } = record.decoded
-  return {
-    ...record,
-    key: key ? Buffer.from(key.text) : record.key,
-    value: value ? Buffer.from(value.text) : record.value,
-  }
+  return (out, source, record) => compiled.write(out, source, record)
 }

@@ -8,7 +8,7 @@ it.each([
   ['{"key":9007199254740993,"payload":null}', { key: '9007199254740993', payload: null }],
   ['{"payload":{"base64":""},"decoded":{"value":"a"}}', { key: undefined, payload: '"a"' }],
 ])('takes from %s the text to encode, as it is written', (json, wanted) => {
-  const item = { value: JSON.parse(json) as unknown, bytes: Buffer.from(json) }
+  const item = { value: JSON.parse(json) as unknown, bytes: Buffer.from(json), text: json }
   expect(fieldsToEncode(item, { key: same, value: same })).toMatchObject(wanted)
 })
 

@@ -1,5 +1,5 @@
 /** Encodes the keys and values of the input, which are text, by a schema or as numbers. Pure. */
-import { decodeText, decodeUtf8, InputError } from '../../base/text-files/index.ts'
+import { decodeUtf8, InputError } from '../../base/text-files/index.ts'
 import type { Codec, Part } from '../../client/decoding/index.ts'
 import type { ProducedRecord } from '../../client/index.ts'
 import { asObject } from '../text/json-lines.ts'
@@ -20,7 +20,8 @@ export function encodeRecord(record: ProducedRecord, encoders: Encoders): Produc
     const [bytes, encoder] = [record[part], encoders[part]]
     if (bytes === null || encoder === null) return bytes
     try {
-      return Buffer.from(encoder(decodeUtf8(bytes)))
+      const encoded = encoder(decodeUtf8(bytes))
+      return Buffer.isBuffer(encoded) ? encoded : Buffer.from(encoded)
     } catch (error) {
       throw new InputError(`the ${part} does not fit: ${(error as Error).message}`)
     }
@@ -37,10 +38,10 @@ export function encodeRecord(record: ProducedRecord, encoders: Encoders): Produc
  * The fields of a JSON record, with the text to encode as its key and its payload. That is the part's
  * `decoded` form if the record has one. Otherwise a string holds it, or the JSON stands there itself.
  */
-export function fieldsToEncode({ value, bytes }: JsonItem, encoders: Encoders): unknown {
+export function fieldsToEncode({ value, text }: JsonItem, encoders: Encoders): unknown {
   if (encoders.key === null && encoders.value === null) return value
   const fields = { ...asObject(value) }
-  const sources = membersOf(decodeText(bytes))
+  const sources = membersOf(text)
   const decoded = membersOf(sources.get('decoded') ?? '')
   for (const part of ['key', 'value'] as const) {
     if (encoders[part] === null) continue

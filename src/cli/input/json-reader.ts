@@ -71,7 +71,9 @@ export class JsonReader {
       if (this.#depth > 0) return
       const bytes = this.#parts.length === 1 ? this.#parts[0] : Buffer.concat(this.#parts)
       this.#parts = []
-      if (bytes !== undefined) yield { bytes, value: parseJson(decodeUtf8(bytes)) }
+      if (bytes === undefined) continue
+      const text = decodeUtf8(bytes)
+      yield { bytes, text, value: parseJson(text) }
     }
   }
 
@@ -163,7 +165,8 @@ function tryLine(line: Buffer): JsonItem | null {
   if (line[0] !== OBJECT_BEGIN || line[end - 1] !== OBJECT_END) return null
   const bytes = end === line.length ? line : line.subarray(0, end)
   try {
-    return { bytes, value: JSON.parse(decodeUtf8(bytes)) }
+    const text = decodeUtf8(bytes)
+    return { bytes, text, value: JSON.parse(text) }
   } catch {
     return null
   }

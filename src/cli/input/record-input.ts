@@ -199,7 +199,7 @@ export function toRecord(
   if (options.form !== 'text') {
     const text = decodeText(piece)
     if (text.trim() === '') return null
-    return recordOfItem({ bytes: piece, value: parseJson(text) }, options)
+    return recordOfItem({ bytes: piece, text, value: parseJson(text) }, options)
   }
   if (isSkipped(piece, options)) return null
   const { keyDelimiter, emptyIsNull } = options

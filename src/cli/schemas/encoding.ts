@@ -98,9 +98,13 @@ async function encoderOf(
 /** @param id of the frame. Without one, the data is written plain. */
 function schemaEncoder(part: Part, codec: Codec, id: number | undefined): Encoder {
   const encode: Encoder = (json) => {
-    if (!isJson(json)) throw new Error(`found ${JSON.stringify(json.slice(0, 40))}, wanted JSON`)
-    const bytes = codec.encode(json, id !== undefined)
-    return id === undefined ? bytes : writeFrame(id, bytes)
+    try {
+      const bytes = codec.encode(json, id !== undefined)
+      return id === undefined ? bytes : writeFrame(id, bytes)
+    } catch (error) {
+      if (isJson(json)) throw error
+    }
+    throw new Error(`found ${JSON.stringify(json.slice(0, 40))}, wanted JSON`)
   }
   if (part === 'value') return Object.assign(encode, { typeOfField: codec.typeOfField })
   // A key that is a string comes without quotes from `--key`, `--key-delimiter` and `--key-field`.

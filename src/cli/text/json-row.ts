@@ -1,12 +1,13 @@
 /** Turns any JSON object into a record: its exact bytes are the value; a field may be the key. */
-import { decodeText, InputError } from '../../base/text-files/index.ts'
+import { InputError } from '../../base/text-files/index.ts'
 import type { ProducedRecord } from '../../client/index.ts'
 import { asObject, bytesOfText } from './json-lines.ts'
 
-/** A JSON object with the bytes that it was read from. */
+/** A JSON object with the bytes and the text that it was read from. */
 export interface JsonItem {
   readonly value: unknown
   readonly bytes: Buffer
+  readonly text: string
 }
 
 /**
@@ -15,14 +16,14 @@ export interface JsonItem {
  */
 export function recordOfRow(row: JsonItem, keyField: string | null): ProducedRecord {
   const fields = asObject(row.value)
-  const key = keyField === null ? null : keyOf(fields, keyField, row.bytes)
+  const key = keyField === null ? null : keyOf(fields, keyField, row.text)
   return { key, value: row.bytes, headers: [] }
 }
 
 function keyOf(
   fields: Readonly<Record<string, unknown>>,
   name: string,
-  bytes: Buffer,
+  json: string,
 ): Buffer | null {
   if (!Object.hasOwn(fields, name)) {
     const names = Object.keys(fields).slice(0, 20).join(', ')
@@ -30,20 +31,28 @@ function keyOf(
   }
   const value = fields[name]
   if (value === null) return null
-  if (typeof value === 'number') return Buffer.from(numberAsWritten(decodeText(bytes), name))
+  if (typeof value === 'number') return Buffer.from(numberAsWritten(json, name))
   if (typeof value === 'string') return bytesOfText(value, `'${name}'`)
   if (typeof value === 'boolean') return Buffer.from(String(value))
   throw new InputError(`the field '${name}' cannot be the key: wanted a text or a number`)
 }
 
+const NUMBER = /-?\d[\d.eE+-]*/g
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
  * The digits of a numeric field of valid JSON. JavaScript's numbers would change
  * `12345678901234567890` and `1.0`, and JSON.parse of Node 20 does not give a reviver the source
- * text. So this puts all numbers in quotes and parses the row again.
+ * text. So at worst this puts all numbers in quotes and parses the row again.
  */
 function numberAsWritten(json: string, name: string): string {
+  // Without escapes the name has one spelling. If that occurs once, it is the field.
+  const spelled = `"${name}"`
+  const at = json.indexOf(spelled)
+  if (!json.includes('\\') && !json.includes(spelled, at + 1)) {
+    NUMBER.lastIndex = at + spelled.length
+    return NUMBER.exec(json)?.[0] ?? ''
+  }
   const quoted = json.replace(STRING_OR_NUMBER, (token) =>
     token[0] === '"' ? token : `"${token}"`,
   )

@@ -88,3 +88,9 @@ describe('RecordFormat', () => {
     expect(() => format(text)).toThrow('Cannot read the format')
   })
 })
+
+it('prints and measures a decoded key and value as their text', () => {
+  const shown = (text: string) => ({ format: 'Avro', text, isJson: true })
+  const decoded = { ...record, decoded: { key: shown('"€"'), value: shown('"😀"') } }
+  expect(format('%k %K %s %S %R', decoded).toString()).toBe('"€" 5 "😀" 6 \0\0\0\x06')
+})

@@ -5,17 +5,21 @@
  *     %k key        %K its length  %s value      %S its length       %R its length as big-endian int32
  *     %h headers (name=value,...)  %%            %v %V are %s %S    %e leader epoch
  *
+ * A key or value that was decoded is printed and measured as its text.
  * A null key or value has length -1. Escapes: see escapes.ts.
  */
 import { isoTime } from '../../base/index.ts'
+import type { DecodedRecord } from '../../client/decoding/index.ts'
 import type { ConsumedRecord, RecordSource } from '../../client/index.ts'
 import { UsageError } from '../failure.ts'
 import { harmless } from '../output.ts'
 import type { ByteBuilder } from './byte-builder.ts'
 import { unescape } from './escapes.ts'
 
-type Part = (out: ByteBuilder, source: RecordSource, record: ConsumedRecord) => void
-type WriteField = (out: ByteBuilder, bytes: Buffer | null) => void
+type Printed = DecodedRecord<ConsumedRecord>
+type Part = (out: ByteBuilder, source: RecordSource, record: Printed) => void
+type Field = Buffer | string | null
+type WriteField = (out: ByteBuilder, field: Field) => void
 
 export const FORMAT_HELP = `
 Format (-f): %t topic  %p partition  %o offset  %T timestamp in ms  %d timestamp as ISO 8601  %e leader epoch
@@ -37,9 +41,10 @@ export class RecordFormat {
   /** @throws UsageError for an unknown verb */
   constructor(format: string, { nullText, isForTerminal }: RecordFormatOptions) {
     const nullBytes = Buffer.from(nullText)
-    const verbs = verbsFor((out, bytes) => {
-      if (isForTerminal) out.text(harmless(String(bytes ?? nullBytes)))
-      else out.bytes(bytes ?? nullBytes)
+    const verbs = verbsFor((out, field) => {
+      if (isForTerminal) out.text(harmless(String(field ?? nullBytes)))
+      else if (typeof field === 'string') out.text(field)
+      else out.bytes(field ?? nullBytes)
     })
     const parts: Part[] = []
     // A backslash takes its character with it, so that '\\%' cannot begin a verb by accident.
@@ -49,7 +54,7 @@ export class RecordFormat {
     this.#parts = parts
   }
 
-  write(out: ByteBuilder, source: RecordSource, record: ConsumedRecord): void {
+  write(out: ByteBuilder, source: RecordSource, record: Printed): void {
     for (const part of this.#parts) part(out, source, record)
   }
 }
@@ -68,20 +73,24 @@ function known(verbs: Readonly<Record<string, Part>>, verb: string): Part {
   return part
 }
 
+const keyOf = ({ decoded, key }: Printed): Field => decoded?.key?.text ?? key
+const valueOf = ({ decoded, value }: Printed): Field => decoded?.value?.text ?? value
+const sizeOf = (field: Field): number => (field === null ? -1 : Buffer.byteLength(field))
+
 function verbsFor(field: WriteField): Readonly<Record<string, Part>> {
-  const value: Part = (out, _, record) => field(out, record.value)
-  const valueLength: Part = (out, _, record) => out.text(String(record.value?.length ?? -1))
+  const value: Part = (out, _, record) => field(out, valueOf(record))
+  const valueLength: Part = (out, _, record) => out.text(String(sizeOf(valueOf(record))))
   return {
     t: (out, source) => out.text(source.topic),
     p: (out, source) => out.text(String(source.partition)),
     o: (out, _, record) => out.text(String(record.offset)),
-    k: (out, _, record) => field(out, record.key),
-    K: (out, _, record) => out.text(String(record.key?.length ?? -1)),
+    k: (out, _, record) => field(out, keyOf(record)),
+    K: (out, _, record) => out.text(String(sizeOf(keyOf(record)))),
     s: value,
     v: value,
     S: valueLength,
     V: valueLength,
-    R: (out, _, record) => out.int32(record.value?.length ?? -1),
+    R: (out, _, record) => out.int32(sizeOf(valueOf(record))),
     T: (out, _, record) => out.text(String(record.timestampMs)),
     d: (out, _, record) => out.text(isoTime(record.timestampMs)),
     e: (out, source) => out.text(String(source.leaderEpoch)),

@@ -149,6 +149,7 @@ export async function search(
     `${count(found)} found in ${count(looked)} ${looked === 1 ? 'record' : 'records'}`
   const take = async (batch: FetchedBatch): Promise<number | null> => {
     const decode = (await decoder?.onDemand(batch.source, batch.records)) ?? (() => null)
+    matcher.scan(batch.records)
     const records = []
     for (const record of batch.records) {
       if (records.length === printer.left) break
