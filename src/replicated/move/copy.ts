@@ -1,5 +1,4 @@
 /** Copies the records, snapshots and readers of one log to another, whichever of them is on a cluster. */
-import { isDeepStrictEqual } from 'node:util'
 import { LogError } from '../../log/index.ts'
 import { haveSameBytes, keepNothing } from '../../machine/index.ts'
 import type {
@@ -21,7 +20,8 @@ export interface Side {
   readonly log: {
     readonly start: number
     readonly end: number
-    iterate(offset: number): AsyncGenerator<LogRecord, void, undefined>
+    /** Some records from this offset on. None at the end. */
+    read(offset: number): Promise<LogRecord[]>
     saveSnapshotData(offset: number, data: SnapshotData): Promise<void>
   }
   readonly retention: Retention
@@ -43,7 +43,7 @@ export interface Copied {
  */
 export async function copyLog(source: Side, target: Side): Promise<Copied> {
   let offset = target.log.end
-  for await (const group of inGroups(source.log.iterate(offset))) {
+  for await (const group of inGroups(chunksOf(source, offset))) {
     await target.append(group.map(inputOf), offset)
     offset += group.length
   }
@@ -61,10 +61,10 @@ export async function copyLog(source: Side, target: Side): Promise<Copied> {
   await compare(source, target)
   const newest = snapshotOffsets.at(-1)
   if (newest !== undefined) {
-    const isSame = await readAt(source, newest, (original) =>
+    const isWhole = await readAt(source, newest, (original) =>
       readAt(target, newest, (copy) => haveSameBytes(original, copy)),
     )
-    if (!isSame) throw differs(newest)
+    if (!isWhole) throw differs(newest)
   }
   const { start, end } = target.log
   return { start, end, snapshotOffsets }
@@ -79,36 +79,78 @@ async function readAt<T>(side: Side, offset: number, reader: SnapshotReader<T>):
   return found.data
 }
 
-async function* inGroups(records: AsyncIterable<LogRecord>): AsyncGenerator<LogRecord[]> {
+/** Not record by record, because an `await` for each would take most of a move's time. */
+async function* chunksOf({ log }: Side, from: number): AsyncGenerator<LogRecord[], void> {
+  for (let offset = from; ;) {
+    const records = await log.read(offset)
+    const last = records.at(-1)
+    if (last === undefined && offset < log.end) throw differs(offset)
+    if (last === undefined) return
+    yield records
+    offset = last.offset + 1
+  }
+}
+
+async function* inGroups(chunks: AsyncIterable<LogRecord[]>): AsyncGenerator<LogRecord[]> {
   let group: LogRecord[] = []
   let groupBytes = 0
-  for await (const record of records) {
-    const sizeBytes = [record, ...record.headers].reduce(
-      (sum, { key, value }) =>
-        sum + RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0),
-      0,
-    )
-    if (group.length > 0 && groupBytes + sizeBytes > GROUP_BYTES) {
-      yield group
-      group = []
-      groupBytes = 0
+  for await (const records of chunks) {
+    for (const record of records) {
+      const sizeBytes = record.headers.reduce((sum, it) => sum + sizeOf(it), sizeOf(record))
+      if (group.length > 0 && groupBytes + sizeBytes > GROUP_BYTES) {
+        yield group
+        group = []
+        groupBytes = 0
+      }
+      group.push(record)
+      groupBytes += sizeBytes
     }
-    group.push(record)
-    groupBytes += sizeBytes
   }
   if (group.length > 0) yield group
+}
+
+function sizeOf({ key, value }: LogRecord | LogRecord['headers'][number]): number {
+  return RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
 }
 
 function inputOf({ key, value, headers, timestampMs }: LogRecord): RecordInput {
   return { key, value, headers, timestampMs }
 }
 
-async function compare({ log: source }: Side, { log: target }: Side): Promise<void> {
-  const copies = target.iterate(source.start)
-  for await (const record of source.iterate(source.start)) {
-    if (!isDeepStrictEqual(record, (await copies.next()).value)) throw differs(record.offset)
+async function compare(source: Side, target: Side): Promise<void> {
+  const chunks = chunksOf(target, source.log.start)
+  let copies: LogRecord[] = []
+  let index = 0
+  const readCopies = async (): Promise<void> => {
+    copies = (await chunks.next()).value ?? []
+    index = 0
   }
-  if ((await copies.next()).done !== true) throw differs(source.end)
+  for await (const records of chunksOf(source, source.log.start)) {
+    for (const record of records) {
+      if (index === copies.length) await readCopies()
+      if (!isSameRecord(record, copies[index++])) throw differs(record.offset)
+    }
+  }
+  if (index === copies.length) await readCopies()
+  if (index < copies.length) throw differs(source.log.end)
+}
+
+function isSameRecord(record: LogRecord, copy: LogRecord | undefined): boolean {
+  return (
+    record.offset === copy?.offset &&
+    record.timestampMs === copy.timestampMs &&
+    isSame(record.key, copy.key) &&
+    isSame(record.value, copy.value) &&
+    record.headers.length === copy.headers.length &&
+    record.headers.every(({ key, value }, index) => {
+      const other = copy.headers[index]
+      return key === other?.key && isSame(value, other.value)
+    })
+  )
+}
+
+function isSame(a: Buffer | null, b: Buffer | null): boolean {
+  return a === null || b === null ? a === b : a.equals(b)
 }
 
 function differs(offset: number): LogError {
