@@ -18,6 +18,7 @@ import { cleaningCase } from './cases/cleaning.ts'
 import { clientsCase } from './cases/clients.ts'
 import { clusterTransactionsCase } from './cases/cluster-transactions.ts'
 import { clusterCase } from './cases/cluster.ts'
+import { commandsCase } from './cases/commands.ts'
 import { commitCase } from './cases/commit.ts'
 import { coordinatorCase } from './cases/coordinator.ts'
 import { countingCase } from './cases/counting.ts'
@@ -68,6 +69,7 @@ const CASES: Readonly<Record<string, Case>> = {
   calls: callsCase,
   layers: layersCase,
   clients: clientsCase,
+  commands: commandsCase,
   start: startCase,
   'first-job': firstJobCase,
   memory: memoryCase,
@@ -111,10 +113,20 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst`, `clients` and `day` need librdkafka, `calls` and `counting` Java, `layers` perf, and `store` and `volume` root, so they run only when named. */
+/** `burst`, `clients`, `commands` and `day` need librdkafka, `calls` and `counting` Java, `layers` perf, and `store` and `volume` root, so they run only when named. */
 const DEFAULT_CASES = Object.keys(CASES).filter(
   (name) =>
-    !['burst', 'calls', 'clients', 'counting', 'day', 'layers', 'store', 'volume'].includes(name),
+    ![
+      'burst',
+      'calls',
+      'clients',
+      'commands',
+      'counting',
+      'day',
+      'layers',
+      'store',
+      'volume',
+    ].includes(name),
 )
 
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */

@@ -13,7 +13,7 @@ export interface BenchOptions {
   readonly idlePartitions: number
   /** How many processes spin beside the loads of the cases `overload` and `burst`. */
   readonly busyLoops: number
-  /** For the cases `day`, `limit`, `calls`, `clients`, `queue` and `registry`: a regular expression for the whole name of a load. */
+  /** For the cases `day`, `limit`, `calls`, `clients`, `commands`, `queue` and `registry`: a regular expression for the whole name of a load. */
   readonly loads: string
   /** For the cases `limit` and `calls`: the sizes of their clusters. */
   readonly nodes: readonly number[]
