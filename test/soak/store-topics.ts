@@ -11,13 +11,16 @@
  *
  *     node test/soak/store-topics.ts [--rounds 1] [--rate 500] [--brokers highwater|apache] [--mode flush|page-cache] [--only PATTERN] [--seed N]
  */
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 
+import { ArchiveReader } from '../../src/archive/index.ts'
 import { present } from '../../src/base/index.ts'
 import { checkError } from '../../src/client/index.ts'
+import { folderStore, nodeIo } from '../../src/io/index.ts'
 import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../src/protocol/index.ts'
 import { apacheCluster, restart } from '../apache/cluster/nodes.ts'
 import type { Node } from '../apache/cluster/nodes.ts'
@@ -57,7 +60,7 @@ interface Site {
   readonly nodes: ReadonlyArray<Node & { readonly child: Child }>
   /** Those that only this site can have. */
   readonly faults: Faults
-  readonly backupUrl?: string
+  readonly backupFolder?: string
   close(): Promise<void>
 }
 
@@ -74,13 +77,14 @@ const STRIKE_MS_MAX = 30
 const SITES = {
   async highwater(random: () => number, mode: Mode): Promise<Site> {
     await needPoweredDisks()
-    const backupUrl = pathToFileURL(temporaryFolder('backup')).href
+    const backupFolder = temporaryFolder('backup')
+    const backupUrl = pathToFileURL(backupFolder).href
     const settings = { ...SETTINGS, 'backup.url': backupUrl, 'backup.interval.ms': '1000' }
     const power = await PoweredCluster.start(random, { hasDefaults: mode === 'flush', settings })
     const { cluster } = power
     const faults = { 'power cut of all nodes': () => power.cut().then(() => cluster.start()) }
     const { bootstrap: brokers, nodes } = cluster
-    return { brokers, nodes, faults, backupUrl, close: () => power.close() }
+    return { brokers, nodes, faults, backupFolder, close: () => power.close() }
   },
 
   async apache(): Promise<Site> {
@@ -117,21 +121,22 @@ export async function storeTopics(options: StoreTopicsOptions, note: Note): Prom
     }
     checkRepeats(programs, false)
 
-    const { backupUrl: from } = site
+    const { backupFolder: from } = site
     const mayRepeat = from !== undefined && only.test('restore of the store')
     if (mayRepeat) {
       await restoreStore(site.brokers, from, programs)
       note(`restore of the store: ${await caughtUp(programs)}`)
     }
-    const busyTime = new Date().toISOString()
+    const restoresCluster = from !== undefined && only.test('restore of the cluster')
+    const busyPoint = restoresCluster ? await nextPoint(from) : null
     await judge(programs, mode === 'page-cache', note)
     checkRepeats(programs, mayRepeat)
 
-    if (from === undefined || !only.test('restore of the cluster')) return
+    if (busyPoint === null) return
     await programs.close()
     await Promise.all(site.nodes.map((node) => node.kill()))
     const logDir = join(temporaryFolder('restored'), 'data')
-    await highwater('backup', 'restore', '--from', from, '--time', busyTime, '--data', logDir)
+    await highwater('backup', 'restore', ...busyPoint, '--data', logDir)
     restored = await HighwaterNode.create({ logDir })
     await restored.start()
     const earlier = programs.readings
@@ -218,14 +223,30 @@ async function caughtUp(programs: Programs): Promise<string> {
   return `caught up ${((performance.now() - startMs) / 1000).toFixed(1)} s after it`
 }
 
+/** Waits for an exact point, and returns the flags that choose it. */
+function nextPoint(folder: string): Promise<string[]> {
+  const io = nodeIo()
+  const store = folderStore(io.disk, io.entropy, folder)
+  const startMs = Date.now()
+  const probe = async () => {
+    // A power cut that takes archived records begins a new archive.
+    const ids = readdirSync(folder).toSorted(new Intl.Collator('en', { numeric: true }).compare)
+    const id = ids.at(-1) ?? ''
+    const { point } = await (await ArchiveReader.open(io, store, { id })).choose({})
+    if (point.timeMs < startMs) return undefined
+    return ['--from', folder, `--archive=${id}`, `--point=${point.id}`]
+  }
+  return eventually('an exact point', probe, PATIENCE_MS)
+}
+
 /** The topics stay, so the results since the point come again. */
 async function restoreStore(brokers: string, from: string, programs: Programs): Promise<void> {
-  const point = ['--from', from, '--time', new Date().toISOString(), '--log', STORE]
+  const point = await nextPoint(from)
   await programs.catchUp()
   await programs.whoNext('publishes')
   await programs.killInstances()
   await highwater('log', 'delete', STORE, '--yes', '-b', brokers)
-  await highwater('backup', 'restore', ...point, '-b', brokers)
+  await highwater('backup', 'restore', ...point, '--log', STORE, '-b', brokers)
   programs.startInstances()
 }
 
