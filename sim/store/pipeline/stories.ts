@@ -1,5 +1,4 @@
 /** Promises about topics that need an order of events. Each story begins with all applied and published. */
-import { present } from '../../../src/base/index.ts'
 import type { SeekOptions } from '../../../src/store/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { check } from '../checks.ts'
@@ -24,6 +23,7 @@ export const STORIES: Readonly<Record<Story, (stage: Stage) => Promise<void>>> =
     const { ending, topics, cluster } = stage
     const isAway = ending.prng.chance(0.5)
     if (isAway) await deploy(stage, false)
+    if (isAway && ending.prng.chance(0.5)) await seek(stage, { to: 'end' })
     for (const { machine } of cluster.nodes) machine.powerCut(0)
     cluster.powerCut()
     for (let left = isAway ? 3 : 0; left > 0; left--) await topics.writeToEach()
@@ -106,12 +106,12 @@ export const STORIES: Readonly<Record<Story, (stage: Stage) => Promise<void>>> =
     await ending.transact((work) => {
       for (const padding of paddings) work.send('events', { key: 'ada', padding })
     })
-    const large = present(
-      ending.scene.model.sent.findLast(({ padding = '' }) => padding.length > 0),
-      'It is sent',
-    )
-    await expectReport(stage, `log.outbox.failed: Cannot publish the message ${large.id}`, 0)
-    await ending.poller.retry('a discard', () => ending.program.discard(large))
+    // An attempt whose answer was lost may have sent one too.
+    const { model } = ending.scene
+    for (const large of model.sent.filter((it) => it.padding && model.isOpen(it))) {
+      await expectReport(stage, `log.outbox.failed: Cannot publish the message ${large.id}`, 0)
+      await ending.poller.retry('a discard', () => ending.program.discard(large))
+    }
   },
 }
 
