@@ -90,7 +90,7 @@ export class Work {
     const chance = finishes === undefined ? 0.55 : scene.isCalm ? 0 : 0.2
     for (let index = 0; index < 4 && prng.chance(chance); index++) {
       const outbox = prng.pick(scene.outboxes)
-      // A record that counts again would replace its timer.
+      // A record that counts again would give two timers one id.
       const isTimed = record === undefined && prng.chance(outbox === 'alarms' ? 0.9 : 0.3)
       this.send(outbox, {
         key: prng.pick(KEYS),

@@ -48,7 +48,7 @@ export function timersTable(outbox: string): string {
   return `timers:${outbox}`
 }
 
-/** Maps the id of each timed message to its key in {@link timersTable}. */
+/** Maps the id of each timed message to its keys in {@link timersTable}, with spaces between them. */
 export function timerIdsTable(outbox: string): string {
   return `timer-ids:${outbox}`
 }

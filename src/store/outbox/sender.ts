@@ -101,33 +101,44 @@ export class Sender {
     const text = envelopeText(content, key, withTrace(outbox, id, headers))
     if (atMs === null) rows.add(box.envelopes, messageKey(sequence, id, box.hasDone), text)
     else {
-      // A request that is applied again replaces its timer.
-      this.cancel(outbox, id)
-      rows.put(timersTable(outbox), timerKey(atMs, sequence), timerText(id, text))
-      rows.put(timerIdsTable(outbox), id, `"${timerKey(atMs, sequence)}"`)
+      const dueKey = timerKey(atMs, sequence)
+      rows.put(timersTable(outbox), dueKey, timerText(id, text))
+      this.#setTimerKeys(outbox, id, [...this.#timerKeys(outbox, id), dueKey])
     }
     return id
   }
 
-  /** False if no such timer waits. Throws LogError INVALID. */
+  /** Takes back all timers with this id. False if none waits. Throws LogError INVALID. */
   cancel(outbox: string, id: string): boolean {
     const action = `cancel a message of '${outbox}'`
     checkOutbox(action, this.#host.settings.outboxes, outbox)
     checkMessageId(action, id)
-    const key = this.#rows.get(timerIdsTable(outbox), id)
-    if (key === undefined) return false
-    this.#rows.put(timersTable(outbox), JSON.parse(key) as string, undefined)
-    this.#rows.put(timerIdsTable(outbox), id, undefined)
+    const keys = this.#timerKeys(outbox, id)
+    if (keys.length === 0) return false
+    for (const key of keys) this.#rows.put(timersTable(outbox), key, undefined)
+    this.#setTimerKeys(outbox, id, [])
     return true
   }
 
-  /** Moves a timer, whose row has this text, to the end of its outbox. */
-  fire(outbox: string, text: string): void {
+  /** Moves the timer with this row to the end of its outbox. */
+  fire(outbox: string, dueKey: string, text: string): void {
     const box = this.#boxes.get(outbox) ?? this.#open(`send to '${outbox}'`, outbox)
     const { id, envelope } = splitTimer(text)
-    this.cancel(outbox, id)
+    const others = this.#timerKeys(outbox, id).filter((it) => it !== dueKey)
+    this.#rows.put(timersTable(outbox), dueKey, undefined)
+    this.#setTimerKeys(outbox, id, others)
     const key = messageKey(this.#nextSequence(box), id, box.hasDone)
     this.#rows.add(box.envelopes, key, envelope)
+  }
+
+  /** There are several if a request or a record was applied again while its timer waited. */
+  #timerKeys(outbox: string, id: string): string[] {
+    const text = this.#rows.get(timerIdsTable(outbox), id)
+    return text === undefined ? [] : (JSON.parse(text) as string).split(' ')
+  }
+
+  #setTimerKeys(outbox: string, id: string, keys: readonly string[]): void {
+    this.#rows.put(timerIdsTable(outbox), id, keys.length === 0 ? undefined : `"${keys.join(' ')}"`)
   }
 
   #open(action: string, outbox: string): Box {

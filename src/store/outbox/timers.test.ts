@@ -51,21 +51,36 @@ onBothLogs((run) => {
     }),
   )
 
-  test(
-    'an outbox with only a done runs it once, also if its request is applied again while it waits',
-    run(async ({ open, world, io }) => {
-      const first = await open({ ...TIMER, keepIdsMs: 1000 })
-      const at = io.clock.wallMs() + 20_000
-      const set = () =>
-        first.transact((tx) => tx.send('mails', 'a', { at }), { id: 'r', request: null })
-      await set()
-      await world.until(() => first.stats().idCount === 0)
-      await set()
-      await first.close()
-      const store = await open(TIMER)
-      await world.sleep(30_000)
-      expect(bookedIn(store)).toBe('a')
-    }),
+  test.for([
+    { cancelMs: null, expected: [1, 2] },
+    { cancelMs: 0, expected: [0, 0] },
+    { cancelMs: 25_000, expected: [0, 2] },
+  ])(
+    'a request that is applied again loses no timer, and a cancel after $cancelMs ms takes all that wait',
+    ({ cancelMs, expected }) =>
+      run(async ({ open, world, io }) => {
+        const first = await open({ ...TIMER, keepIdsMs: 1000 })
+        const startMs = io.clock.wallMs()
+        const set = async (value: string, at: number) => {
+          await world.until(() => first.stats().idCount === 0)
+          return first.transact((tx) => tx.send('mails', value, { at }), { id: 'r', request: null })
+        }
+        const id = await set('a', startMs + 40_000)
+        expect([await set('b', startMs + 20_000), await set('b', startMs + 20_000)]).toEqual([
+          id,
+          id,
+        ])
+        await first.close()
+        const store = await open(TIMER)
+        const cancel = () => store.transact((tx) => tx.cancel('mails', id))
+        if (cancelMs !== null) {
+          await world.sleep(cancelMs)
+          expect(await cancel()).toBe(true)
+        }
+        await world.sleep(50_000)
+        expect([centsOf(store, 'a') ?? 0, centsOf(store, 'b') ?? 0]).toEqual(expected)
+        expect(await cancel()).toBe(false)
+      })(),
   )
 
   test(

@@ -113,14 +113,14 @@ export class Timers {
   #move(nowMs: number): Promise<void> {
     const { name, transactor } = this.#context
     return transactor.transactOwn((own) => {
-      const due: string[] = []
+      const due: Array<[key: string, text: string]> = []
       let sizeBytes = 0
       for (const [key, text] of own.from(this.#table)) {
         sizeBytes += Buffer.byteLength(text) + 4 * (key.length + name.length)
         if (dueMsOf(key) > nowMs || (due.length > 0 && sizeBytes > this.#moveBytes)) break
-        due.push(text)
+        due.push([key, text])
       }
-      for (const text of due) own.sender.fire(name, text)
+      for (const [key, text] of due) own.sender.fire(name, key, text)
     })
   }
 }
