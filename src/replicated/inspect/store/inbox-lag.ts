@@ -18,10 +18,16 @@ interface Unread {
   readonly to: number
 }
 
-/** Fills in `count` and `sinceMs` of each inbox. What cannot be found out stays null, and is named in `unknown`. */
+/**
+ * Fills in `count` and `sinceMs` of each inbox, and the `error` of one that cannot go on, which no instance
+ * may have seen yet. What cannot be found out stays null, and is named in `unknown`.
+ *
+ * @param earlier the last result, which tells since when such an error is known
+ */
 export async function withInboxLags(
   client: ClusterClient,
   waits: readonly Wait[],
+  earlier: readonly Wait[] = [],
 ): Promise<{ waits: Wait[]; unknown: string[] }> {
   const unknown: string[] = []
   const measured: Wait[] = []
@@ -29,7 +35,13 @@ export async function withInboxLags(
     const onMissing = ({ message }: { message: string }): void =>
       void unknown.push(`What waits in the inbox '${wait.name}': ${message}`)
     const lag = wait.positions && (await nullOnError(lagOf(client, wait, onMissing), onMissing))
-    measured.push({ ...wait, ...lag })
+    const { obstacle, ...figures } = lag ?? {}
+    const known = earlier.find(({ kind, name }) => kind === wait.kind && name === wait.name)
+    const found = obstacle !== undefined && {
+      message: `It cannot go on, because ${obstacle}. Say where to go on with 'highwater store seek'`,
+      sinceMs: known?.error?.sinceMs ?? client.io.clock.wallMs(),
+    }
+    measured.push({ ...wait, ...figures, error: wait.error ?? (found || null) })
   }
   return { waits: measured, unknown }
 }
@@ -38,20 +50,23 @@ async function lagOf(
   client: ClusterClient,
   { name: topic, positions = [] }: Wait,
   onMissing: (reason: { message: string }) => void,
-): Promise<Pick<Wait, 'count' | 'sinceMs'> | null> {
+): Promise<Pick<Wait, 'count' | 'sinceMs'> & { obstacle: string | undefined }> {
   const [found] = (await client.metadata([topic])).topics
   checkError(found?.errorCode ?? -1, `describe topic '${topic}'`)
   if (found === undefined || positions.some(({ topicId }) => topicId !== found.topicId)) {
     onMissing({ message: "the topic was created again. 'highwater store seek' sets new positions" })
-    return null
+    return { count: null, sinceMs: null, obstacle: 'the topic has been created again' }
   }
   const partitions = found.partitions.map((it) => ({ ...it, topic, partition: it.partitionIndex }))
   const ends = await listStartAndEndOffsets(client, partitions, 'read_committed')
   const offsets = new Map(positions.map((it) => [it.partition, it.offset]))
+  const gaps: string[] = []
   const unread = partitions
     .map((it): Unread => {
       const { start = 0, end = 0 } = ends.get(partitionName(it)) ?? {}
-      return { ...it, from: Math.max(start, offsets.get(it.partition) ?? 0), to: end }
+      const offset = offsets.get(it.partition) ?? 0
+      if (offset < start) gaps.push(`${offset} to ${start - 1} of partition ${it.partition}`)
+      return { ...it, from: Math.max(start, offset), to: end }
     })
     .filter(({ from, to }) => from < to)
     .sort((a, b) => b.to - b.from - (a.to - a.from))
@@ -64,7 +79,8 @@ async function lagOf(
   }
   for (const some of slices(unread.slice(0, DATED_MAX), FETCHES.atOnce))
     if ((await nullOnError(Promise.all(some.map(date)), onMissing)) === null) break
-  return { count, sinceMs: times.length === 0 ? null : Math.min(...times) }
+  const sinceMs = times.length === 0 ? null : Math.min(...times)
+  return { count, sinceMs, obstacle: gaps[0] && `the unread offsets ${gaps[0]} were deleted` }
 }
 
 /** Passes over markers and aborted records. The time is -1 if it finds none that it can read. */

@@ -1,11 +1,16 @@
 /** What waits in a store while no instance runs, as the doctor and a node's metrics see it. */
 import { expect, test } from 'vitest'
-import { createTopic, listGroups } from '../../../client/admin/index.ts'
+import {
+  createTopic,
+  deleteRecordsAt,
+  deleteTopics,
+  listGroups,
+} from '../../../client/admin/index.ts'
 import { diagnose, gatherCluster } from '../../../durability/index.ts'
 import { QueueWorld } from '../../../queue/queue-world.fixture.ts'
 import type { Outbox } from '../../../store/index.ts'
 import { openReplicatedStore } from '../../index.ts'
-import { readStoreInCluster, readStoreStatus } from './index.ts'
+import { readStoreInCluster, readStoreStatus, StoreWatch } from './index.ts'
 
 type Tables = { rows: string; mails: Outbox<number>; renewals: Outbox<number> }
 
@@ -65,6 +70,58 @@ test(
     expect(evidenceOf('store-waiting')).toEqual([
       expect.stringContaining("1 timed message in the outbox 'renewals', the first due at"),
     ])
+  }),
+)
+
+async function trim(world: QueueWorld, newStart: number): Promise<void> {
+  const cut = { topic: 'usage', partition: 0, newStart }
+  await deleteRecordsAt(await world.client().any(), [cut], 1000)
+}
+
+async function createAgain(world: QueueWorld): Promise<void> {
+  await deleteTopics(world.client(), [{ name: 'usage' }])
+  await world.sleep(1000)
+  await createTopic(world.client(), { name: 'usage', partitions: 1 })
+}
+
+test.for<[string, (world: QueueWorld) => Promise<void>, string | null]>([
+  ['only what it has read is deleted', (world) => trim(world, 1), null],
+  ['an unread record is deleted', (world) => trim(world, 2), 'offsets 1 to 1 of partition 0'],
+  ['all unread records are deleted', (world) => trim(world, 3), 'offsets 1 to 2 of partition 0'],
+  ['its topic is created again', createAgain, 'created again'],
+])('the doctor knows whether an inbox that nobody serves can go on, if %s', ([, harm, cause]) =>
+  inWorld(async (world) => {
+    await world.produce('usage', 'good')
+    const billing = await openBilling(world)
+    await world.sleep(10_000)
+    await billing.close()
+    for (const value of ['good', 'good']) await world.produce('usage', value)
+    await harm(world)
+    const findings = diagnose(await gatherCluster(world.client(), null))
+    expect(findings.find(({ check }) => check === 'store-overdue')?.evidence).toEqual(
+      cause === null ? undefined : [expect.stringContaining(cause)],
+    )
+  })(),
+)
+
+test(
+  'a watch keeps the time at which it first found that an inbox cannot go on',
+  inWorld(async (world) => {
+    const billing = await openBilling(world)
+    await world.sleep(10_000)
+    await billing.close()
+    await world.produce('usage', 'good')
+    await trim(world, 1)
+    const watch = new StoreWatch(world.client(), 1000)
+    const read = async () => {
+      await world.sleep(60_000)
+      watch.look('billing')
+      await watch.settled(['billing'])
+      return watch.look('billing')?.status?.waits[0]?.error?.sinceMs
+    }
+    const firstMs = await read()
+    expect([typeof firstMs, await read()]).toEqual(['number', firstMs])
+    await watch.close()
   }),
 )
 

@@ -53,9 +53,10 @@ async function statusOf(
   client: ClusterClient,
   backlog: StoreBacklog,
   readAtMs: number,
+  earlier?: StoreStatus | null,
 ): Promise<StoreStatus> {
   const { sizeBytes, sizeBytesMax } = backlog
-  const { waits, unknown } = await withInboxLags(client, backlog.waits)
+  const { waits, unknown } = await withInboxLags(client, backlog.waits, earlier?.waits)
   const percentFull =
     sizeBytes === null || sizeBytesMax === null
       ? null
@@ -132,7 +133,7 @@ export class StoreWatch {
       watched.known = await readUnlessKnown(client, name, this.#closing.signal, watched.known)
       const { backlog } = watched.known
       watched.reading = {
-        status: backlog && (await statusOf(client, backlog, readAtMs)),
+        status: backlog && (await statusOf(client, backlog, readAtMs, watched.reading?.status)),
         failure: null,
       }
     } catch (error) {
