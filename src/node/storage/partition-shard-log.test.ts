@@ -38,3 +38,12 @@ test('pruning a log whose dir has failed does nothing, and does not end the node
   await setImmediate()
   expect(calls).toEqual(['flush'])
 })
+
+test('a coordinator doubts that it leads as soon as its log dir has failed', async () => {
+  const partition = { isLeaseExpired: false, isUsable: true }
+  const log = new PartitionShardLog(() => partition as Partition)
+  await log.open()
+  expect(log.isInDoubt).toBe(false)
+  partition.isUsable = false
+  expect(log.isInDoubt).toBe(true)
+})

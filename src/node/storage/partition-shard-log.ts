@@ -41,7 +41,8 @@ export class PartitionShardLog implements ShardLog {
   }
 
   get isInDoubt(): boolean {
-    return this.#opened?.isLeaseExpired ?? false
+    // After its log dir has failed, the partition gets another leader, and this node may not hear of it.
+    return this.#opened !== null && (this.#opened.isLeaseExpired || !this.#opened.isUsable)
   }
 
   get mayHaveLostRecords(): boolean {
