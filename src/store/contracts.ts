@@ -115,8 +115,12 @@ export interface InboxOptions<Tables> {
 
 /** Any other option is refused. */
 export interface SeekOptions {
-  /** A Date, not in the future, means the first record from then on. A number is an offset, and needs `partition`. */
-  readonly to: 'start' | 'end' | Date | number
+  /**
+   * A Date, not in the future, means the first record from then on. A number is an offset, and needs
+   * `partition`. 'none' ends the warnings about an inbox that no program has any more, and gives no positions.
+   * If one has it again, it goes on where it was.
+   */
+  readonly to: 'start' | 'end' | 'none' | Date | number
   /** Default: all. */
   readonly partition?: number | undefined
 }

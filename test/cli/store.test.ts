@@ -272,5 +272,14 @@ test(
     const id = /-([0-9a-f]{32})/.exec((await run('store list billing mails')).stdout)?.[1]
     expect((await run(`store discard billing mails ${id}`)).code).toBe(0)
     expect(await listed()).toMatch(/mails +1 /)
+
+    await store.close()
+    expect((await seek('--to none -p 0')).code).toBe(2)
+    await seek('--to none --dry-run')
+    expect(await listed()).toContain('usage')
+    expect((await seek('--to none')).code).toBe(0)
+    expect(await listed()).not.toContain('usage')
+    expect((await seek('--to end')).stdout).toContain('goes on at offset 3')
+    expect(await listed()).toContain('usage')
   },
 )

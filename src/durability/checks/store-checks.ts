@@ -21,7 +21,7 @@ export function checkStores({ stores = [] }: ClusterFacts): Finding[] {
         severity: 'warning',
         problem: 'These outboxes, timers and inboxes of stores fail, or are over a minute behind',
         advice:
-          "Start an instance that serves them, or remove the cause of the error. 'highwater store discard' gives up a message, and 'highwater store seek' moves an inbox",
+          "Start an instance that serves them, or remove the cause of the error. 'highwater store discard' gives up a message, and 'highwater store seek' moves an inbox. With '--to none' it ends this warning for one that no program has any more",
       },
     ),
     ...findingOf(

@@ -1,5 +1,7 @@
 /** The tables and outboxes of a store that was loaded without its program. They do not change. */
 import type { ListOptions } from '../contracts.ts'
+import { inboxTable, parsePosition } from '../inbox/format.ts'
+import type { Position } from '../inbox/format.ts'
 import { parseEnvelope } from '../outbox/envelope.ts'
 import type { Envelope } from '../outbox/envelope.ts'
 import {
@@ -129,6 +131,12 @@ export class StoreContents extends Rows {
     }
     if (other) yield other
     yield* others
+  }
+
+  /** By partition, also of an inbox that was dropped. */
+  positionsIn(topic: string): Map<number, Position> {
+    const rows = [...this.entriesFrom(inboxTable(topic), '')]
+    return new Map(rows.map(([key, text]) => [Number(key), parsePosition(text)]))
   }
 
   /** It visits every message. */

@@ -61,6 +61,8 @@ type Counting = { -readonly [Key in keyof Wait]: Wait[Key] }
 /** Takes each row once, in any order. It keeps no message. */
 export class WaitCounter {
   readonly #waits = new Map<string, Counting>()
+  /** The topics with a position that was not dropped. */
+  readonly #topicsInUse = new Set<string>()
 
   add(table: string, key: string, text: string): void {
     if (table === SEQUENCES_TABLE) return void this.#of(`outbox:${key}`)
@@ -73,7 +75,8 @@ export class WaitCounter {
     }
     const wait = this.#of(table)
     if (wait.kind === 'inbox') {
-      const { offset, topicId } = parsePosition(text)
+      const { offset, topicId, isDropped } = parsePosition(text)
+      if (!isDropped) this.#topicsInUse.add(wait.name)
       wait.positions = [...(wait.positions ?? []), { partition: Number(key), offset, topicId }]
       return
     }
@@ -83,9 +86,16 @@ export class WaitCounter {
     wait.sinceMs = Math.min(wait.sinceMs ?? atMs, atMs)
   }
 
-  /** By name. An outbox is listed from its first message on, and its timers while there are any. */
+  /**
+   * By name. An outbox is listed from its first message on, its timers while there are any, and an inbox
+   * unless it was dropped and has not failed since.
+   */
   waits(): Wait[] {
-    const sorted = [...this.#waits].sort(([a], [b]) => (a < b ? -1 : 1))
+    const sorted = [...this.#waits]
+      .filter(
+        ([, it]) => it.kind !== 'inbox' || it.error !== null || this.#topicsInUse.has(it.name),
+      )
+      .sort(([a], [b]) => (a < b ? -1 : 1))
     return sorted.map(([, { positions, ...wait }]) => ({
       ...wait,
       // An error can outlast the message that has failed.

@@ -3,6 +3,8 @@ import type { Place } from '../topics.ts'
 
 export interface Position extends Place {
   readonly topicId: string
+  /** From a seek to 'none' until an instance serves the inbox again. Nobody is told what is unread. */
+  readonly isDropped?: true
 }
 
 /** Has a {@link Position} for each partition of the topic, under its number. Also names its lease. */
@@ -17,6 +19,10 @@ export function partitionSubject(topic: string, partition: number | string): str
 
 export function positionText(topicId: string, { offset, epoch }: Place): string {
   return JSON.stringify({ topicId, offset, epoch })
+}
+
+export function droppedText(text: string): string {
+  return JSON.stringify({ ...parsePosition(text), isDropped: true })
 }
 
 export function parsePosition(text: string): Position {

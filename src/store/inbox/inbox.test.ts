@@ -3,8 +3,9 @@ import { addPartitions, deleteRecordsAt, deleteTopics } from '../../client/admin
 import { TransactionalProducer } from '../../client/transactional/index.ts'
 import { ClusterTopics } from '../../replicated/topics/cluster-topics.ts'
 import type { InboxRecord } from '../contracts.ts'
+import { StoreContents } from '../description/contents.ts'
 import { openOn, SENDS_ONLY } from '../outbox/outbox.fixture.ts'
-import { recordsIn } from '../rows.fixture.ts'
+import { loadedState, recordsIn } from '../rows.fixture.ts'
 import { add, answerOf, embedded, onApacheKafka, replicated } from '../store-world.fixture.ts'
 import type { Place, TestStore, Tx } from '../store-world.fixture.ts'
 import { addTopic, committed, produce, seekOf, storedErrors } from '../topics.fixture.ts'
@@ -332,6 +333,50 @@ describe('an inbox', { tags: 'ci' }, () => {
       for (const to of ['earliest', '0', undefined])
         await expect(seek('in', { to: to as never })).rejects.toThrow('a Date, or an offset')
     }),
+  )
+
+  test(
+    'is not shown after a seek to none, and goes on where it was if it comes back',
+    replicated(async (place) => {
+      const first = await openWith(place, 'ab')
+      await expect(seekOf(first)('in', { to: 'none' })).rejects.toThrow('take it out of inboxes')
+      await first.close()
+      const store = await place.open()
+      const shown = async () =>
+        new StoreContents(await loadedState(store), 0, null).backlog().waits.map((it) => it.name)
+      const seek = seekOf(store)
+      await expect(seek('other', { to: 'none' })).rejects.toThrow('never read')
+      await expect(seek('in', { to: 'none', partition: 0 })).rejects.toThrow('all partitions')
+      expect([await shown(), await seek('in', { to: 'none' }), await shown()]).toEqual([
+        ['in'],
+        [],
+        [],
+      ])
+
+      await place.open(APPENDS)
+      await place.world.sleep(1000)
+      expect(await shown()).toEqual(['in'])
+      await seek('in', { to: 'none' })
+      await produce(place, 'in', 'c')
+      await place.world.sleep(10_000)
+      expect([appliedIn(store), await shown()]).toEqual(['abc', ['in']])
+    }),
+  )
+
+  test.each(['was deleted', 'never was there'])(
+    'loses its error by a seek to none, if the topic %s',
+    (fate) =>
+      replicated(async (place) => {
+        const isDeleted = fate === 'was deleted'
+        const first = await (isDeleted ? openWith(place, 'a') : place.open(APPENDS))
+        if (isDeleted) await deleteTopics(place.world.client(), [{ name: 'in' }])
+        await place.world.sleep(20_000)
+        await first.close()
+        const store = await place.open()
+        expect(await storedErrors(store)).toHaveProperty('inbox:in')
+        await seekOf(store)('in', { to: 'none' })
+        expect(await storedErrors(store)).toEqual({})
+      })(),
   )
 
   test(

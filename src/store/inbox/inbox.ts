@@ -119,8 +119,9 @@ export class Inbox {
       const layout = await topics.describe(name)
       if (this.#loop.isStopped) return
       const rows = [...(machine.state.tables.get(this.#table)?.from('') ?? [])]
-      const isSame = rows.every(([, text]) => parsePosition(text).topicId === layout.id)
-      if (isSame && rows.length < layout.partitions.length)
+      const known = rows.map(([, text]) => parsePosition(text))
+      const isSame = known.every(({ topicId }) => topicId === layout.id)
+      if (isSame && known.filter((it) => !it.isDropped).length < layout.partitions.length)
         await addPositions(this.#context, topics, layout, this.#settings.from)
       this.#layout = layout
       this.#describedMs = startMs

@@ -9,7 +9,7 @@ import type { ServiceContext } from '../problems.ts'
 import type { Place, TopicLayout, Topics } from '../topics.ts'
 import type { Transactor } from '../transactor.ts'
 import { isDate, timeOf } from '../values.ts'
-import { inboxTable, partitionSubject, positionText } from './format.ts'
+import { droppedText, inboxTable, parsePosition, partitionSubject, positionText } from './format.ts'
 
 type Context = Pick<ServiceContext, 'name' | 'machine' | 'transactor' | 'io' | 'nowMs'>
 
@@ -28,7 +28,10 @@ async function offsetsAt(
   return places.some(({ offset }, index) => offset < (ends[index]?.offset ?? 0)) ? places : null
 }
 
-/** Gives each partition a position that has none. One that was added later begins at its first offset. */
+/**
+ * Gives each partition a position that has none. One that was added later begins at its first offset. An
+ * inbox that was dropped is in use again.
+ */
 export async function addPositions(
   context: Context,
   topics: Topics,
@@ -43,9 +46,35 @@ export async function addPositions(
   await transactor.transactOwn((own) => {
     const isNew = own.count(table) === 0
     for (const partition of all) {
-      if (own.get(table, String(partition)) !== undefined) continue
+      const text = own.get(table, String(partition))
+      if (text !== undefined) {
+        const known = parsePosition(text)
+        if (known.isDropped) own.put(table, String(partition), positionText(known.topicId, known))
+        continue
+      }
       const place = (isNew ? firsts[partition] : undefined) ?? { offset: 0, epoch: -1 }
       own.put(table, String(partition), positionText(id, place))
+    }
+  })
+}
+
+/**
+ * The positions stay. Without them, an instance that still has the inbox, or a rollback, would count every
+ * record again. The topic is not asked, because it may be gone.
+ */
+function drop({ settings }: StoreContext, transactor: Transactor, topic: string, action: string) {
+  const table = inboxTable(topic)
+  if (settings.inboxes.has(topic))
+    throw invalid(action, "take it out of inboxes before a seek to 'none'")
+  return transactor.transactOwn((own) => {
+    const rows = [...own.from(table)]
+    // An inbox whose topic was never found has only an error.
+    if (rows.length === 0 && own.get(ERRORS_TABLE, table) === undefined)
+      throw invalid(action, `${settings.label} has never read that topic`)
+    own.remove(ERRORS_TABLE, table)
+    for (const [key, text] of rows) {
+      own.put(table, key, droppedText(text))
+      own.remove(ERRORS_TABLE, partitionSubject(topic, key))
     }
   })
 }
@@ -63,13 +92,21 @@ export async function seek(
   const table = inboxTable(topic)
   checkOptions(action, options ?? null, { to: true, partition: true })
   const { to, partition } = options
+  if (to === 'none') {
+    if (partition !== undefined) throw invalid(action, "'none' is for all partitions")
+    await drop(store, transactor, topic, action)
+    return []
+  }
   const isOffset = typeof to === 'number'
   if (isOffset && partition === undefined)
     throw invalid(action, 'an offset needs a partition. For a time, pass a Date')
   const isName = to === 'start' || to === 'end'
   if (!isName && !isOffset && !isDate(to)) {
     const found = typeof to === 'string' ? `'${String(to)}'` : typeof to
-    throw invalid(action, `to is ${found}, need 'start', 'end', a Date, or an offset as a number`)
+    throw invalid(
+      action,
+      `to is ${found}, need 'start', 'end', 'none', a Date, or an offset as a number`,
+    )
   }
   const at = isName ? to : isOffset ? 'start' : timeOf(to, action, 'to')
   await machine.sync()

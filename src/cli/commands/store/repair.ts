@@ -60,7 +60,7 @@ export function register(store: Command): void {
     .argument('<topic>', "the inbox's topic")
     .requiredOption(
       '-o, --to <offset>',
-      'start, end, @time, -1h (an hour ago), or with --partition a number',
+      'start, end, @time, -1h (an hour ago), with --partition a number, or none for an inbox that no program has any more',
     )
     .option('-p, --partition <number>', 'only this partition', countArgument(0))
   withConfirmation(withCommon(seekCommand))
@@ -69,11 +69,14 @@ export function register(store: Command): void {
       `\nIts programs may be running.\n${examples(
         'highwater store seek billing usage --to start --dry-run',
         'highwater store seek billing usage --partition 2 --to 1201',
+        'highwater store seek billing usage --to none',
       )}`,
     )
     .action((name: string, topic: string, options: SeekFlags) =>
       tellingFailure(options, () =>
-        useClient(options, (client) => seek(client, name, topic, options)),
+        useClient(options, (client) =>
+          (options.to === 'none' ? drop : seek)(client, name, topic, options),
+        ),
       ),
     )
 }
@@ -156,8 +159,33 @@ function targetOf(spec: OffsetSpec, options: SeekFlags): SeekOptions {
   if (spec.kind === 'time') return { to: new Date(spec.timestampMs), partition }
   if (spec.kind === 'offset' && partition !== undefined) return { to: spec.offset, partition }
   throw new UsageError(
-    `Cannot seek to '${options.to}': allowed are start, end, a time, or with --partition a number`,
+    `Cannot seek to '${options.to}': allowed are start, end, none, a time, or with --partition a number`,
   )
+}
+
+function inboxesOf(contents: StoreContents): string[] {
+  return contents.backlog().waits.flatMap(({ kind, name }) => (kind === 'inbox' ? name : []))
+}
+
+function neverRead(contents: StoreContents, topic: string): LogError {
+  const known = someOf(inboxesOf(contents)) || 'none'
+  const message = `Cannot seek in the inbox '${topic}': the store has never read that topic. Its inboxes: ${known}`
+  return new LogError('NOT_FOUND', oneLine(message))
+}
+
+async function drop(client: ClusterClient, name: string, topic: string, options: SeekFlags) {
+  if (options.partition !== undefined)
+    throw new UsageError("Cannot seek to 'none' with --partition: it is for all partitions")
+  const contents = await readForChange(client, name, options)
+  if (contents.positionsIn(topic).size === 0 && !inboxesOf(contents).includes(topic))
+    throw neverRead(contents, topic)
+  const effect = 'until a program has it again, which goes on where it was'
+  const lines = [`Would no longer show the inbox '${topic}', ${effect}`]
+  if (!(await confirmed(options, () => ({ question: 'Drop the inbox?', lines })))) return
+  const store = await openReplicatedStore(client.fork(), name, settingsFor(contents))
+  const positions = await closing(store, () => store.seek(topic, { to: 'none' }))
+  if (options.format === 'json') printJson({ store: name, topic, executed: true, positions })
+  else printText(`The inbox '${topic}' is no longer shown, ${effect}`)
 }
 
 async function seek(
@@ -169,17 +197,13 @@ async function seek(
   const spec = parseOffsetSpec(options.to, client.io.clock.wallMs())
   const target = targetOf(spec, options)
   const contents = await readForChange(client, name, options)
-  const inboxes = contents.backlog().waits.filter(({ positions }) => positions !== undefined)
-  const { positions } = inboxes.find((it) => it.name === topic) ?? {}
-  if (positions === undefined) {
-    const known = someOf(inboxes.map((it) => it.name)) || 'none'
-    const message = `Cannot seek in the inbox '${topic}': the store has never read that topic. Its inboxes: ${known}`
-    throw new LogError('NOT_FOUND', oneLine(message))
-  }
+  const positions = contents.positionsIn(topic)
+  if (positions.size === 0) throw neverRead(contents, topic)
   const { topicId: id } = await client.topic(topic)
   const found = await offsetsAt(client, topic, spec, options)
   const lines = found.flatMap(({ partition, offset }) => {
-    const now = positions.find((it) => it.partition === partition && it.topicId === id)?.offset
+    const known = positions.get(partition)
+    const now = known?.topicId === id ? known.offset : undefined
     const move = `Would move partition ${partition} of the inbox '${topic}' to offset ${offset}`
     if (now === undefined) return move
     if (now === offset) return []
