@@ -281,5 +281,11 @@ test(
     expect(await listed()).not.toContain('usage')
     expect((await seek('--to end')).stdout).toContain('goes on at offset 3')
     expect(await listed()).toContain('usage')
+
+    await run('topic delete usage')
+    await run('topic create usage')
+    expect((await seek('--to start --dry-run')).stdout).toMatch(
+      /restored.*3 records would count again/,
+    )
   },
 )

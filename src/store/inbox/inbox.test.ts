@@ -336,6 +336,21 @@ describe('an inbox', { tags: 'ci' }, () => {
   )
 
   test(
+    'names where to go on in a restored copy of its topic, and counts nothing again from there',
+    replicated(async (place) => {
+      await (await openWith(place, 'ab')).close()
+      await deleteTopics(place.world.client(), [{ name: 'in' }])
+      await place.world.sleep(1000)
+      const store = await openWith(place, 'abc')
+      await place.world.sleep(10_000)
+      expect((await storedErrors(store))['inbox:in:0']).toMatch(/restored.*to: 2, partition: 0/)
+      await seekOf(store)('in', { to: 2, partition: 0 })
+      await place.world.sleep(6000)
+      expect(appliedIn(store)).toBe('abc')
+    }),
+  )
+
+  test(
     'is not shown after a seek to none, and goes on where it was if it comes back',
     replicated(async (place) => {
       const first = await openWith(place, 'ab')

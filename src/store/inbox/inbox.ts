@@ -246,8 +246,12 @@ export class Inbox {
 
   #reportStop(cursor: Cursor, cause: string, isOfPartition = true): void {
     const { name, label } = this.#context
-    const scope = isOfPartition ? `, partition: ${cursor.partition}` : ''
-    const message = `Partition ${cursor.partition} of ${label} has stopped, because ${cause}. Say where to go on, as with seek('${name}', { to: 'start'${scope} }) or 'highwater store seek'`
+    const { partition, stored } = cursor
+    // A topic that is restored gets a new id too, and has the records that were applied.
+    const advice = isOfPartition
+      ? `as with seek('${name}', { to: 'start', partition: ${partition} }) or 'highwater store seek'`
+      : `with 'highwater store seek' or the call: seek('${name}', { to: 'start' }) if its records are new. If it was restored, that counts them again, and the place is { to: ${stored.offset}, partition: ${partition} }`
+    const message = `Partition ${partition} of ${label} has stopped, because ${cause}. Say where to go on, ${advice}`
     this.#report(cursor, 'log.inbox.stopped', message)
   }
 

@@ -203,12 +203,15 @@ async function seek(
   const found = await offsetsAt(client, topic, spec, options)
   const lines = found.flatMap(({ partition, offset }) => {
     const known = positions.get(partition)
-    const now = known?.topicId === id ? known.offset : undefined
     const move = `Would move partition ${partition} of the inbox '${topic}' to offset ${offset}`
-    if (now === undefined) return move
-    if (now === offset) return []
+    if (known === undefined) return move
+    const [now, isSameTopic] = [known.offset, known.topicId === id]
+    if (now === offset) return isSameTopic ? [] : move
     const count = counted(Math.abs(offset - now), 'record')
-    return `${move}, from ${now}: up to ${count} would ${offset > now ? 'be passed over' : 'count again'}`
+    const from = isSameTopic
+      ? `, from ${now}:`
+      : `. It was at ${now} in an earlier topic of this name. If this one was restored from that,`
+    return `${move}${from} up to ${count} would ${offset > now ? 'be passed over' : 'count again'}`
   })
   const loss = { question: 'Move the inbox?', lines, details: { positions: found } }
   if (!(await confirmed(options, () => loss))) return
