@@ -12,7 +12,7 @@ export const deposedCoordinatorAnswers: Exhibit = {
   patches: [
     {
       file: 'src/node/storage/partition-shard-log.ts',
-      find: 'return this.#opened?.isLeaseExpired ?? false',
+      find: 'return this.#opened !== null && (this.#opened.isLeaseExpired || !this.#opened.isUsable)',
       replace: 'return false',
     },
     {
