@@ -102,7 +102,8 @@ export class Model {
   /** By depth. */
   readonly #durable: State[] = [EMPTY]
   readonly #depthsByPosition = new Map<string, number>()
-  #otherPositionCount = 0
+  /** The positions that the store's own rows must explain. */
+  readonly #ownPositions = new Set<string>()
   /** The reported failures after which a store may have written its last error. */
   storedErrorsMax = 0
   /** The runs that are known to have decided their calls. */
@@ -198,10 +199,11 @@ export class Model {
     if (known !== undefined)
       return check(known === depth, 'position', `two transactions have ${position}`)
     const waiting = this.#durable[depth]?.waiting ?? []
-    const otherCount = [...depths.values()].filter((it) => it === depth).length
+    const others = [...depths].filter(([it, at]) => at === depth && !this.#ownPositions.has(it))
+    if (others.length > waiting.length - this.#lasting(waiting).length)
+      this.#ownPositions.add(position)
     const isPossible =
-      otherCount <= waiting.length - this.#lasting(waiting).length ||
-      ++this.#otherPositionCount <= this.messages.mayNeedDone.size + this.storedErrorsMax
+      this.#ownPositions.size <= this.messages.mayNeedDone.size + this.storedErrorsMax
     check(isPossible, 'position', `transaction ${depth} has ${position}, and another one`)
     depths.set(position, depth)
   }
