@@ -13,7 +13,11 @@ export const TESTCONTAINERS = 'docs/guides/testcontainers.md'
 const PATTERNS = {
   start: ['README.md', 'docs/start/*.md'],
   guides: ['docs/guides/*.md'],
-  others: ['docs/concepts/how-it-works.md', 'docs/operations/backup.md'],
+  others: [
+    'docs/concepts/how-it-works.md',
+    'docs/operations/backup.md',
+    'docs/reference/log-details.md',
+  ],
 }
 
 /** Each part has a test file of its name. */
