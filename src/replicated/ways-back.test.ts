@@ -6,11 +6,11 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
 import { alterConfigs, deleteRecords, deleteTopics } from '../client/admin/index.ts'
-import { openLog } from '../embedded/index.ts'
+import { openLog, openStateMachine } from '../embedded/index.ts'
 import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
-import { valuesOf } from './log-world.fixture.ts'
+import { LIST, valuesOf } from './log-world.fixture.ts'
 import { MISTAKE_STORIES } from './mistakes-suite.fixture.ts'
 import {
   cancelMoveToCluster,
@@ -219,7 +219,7 @@ test(
   RightsWorld.with(async (world) => {
     const [there, back] = [world.moveOptions('/old'), world.moveOptions('/new')]
     const interrupt = async (move: () => Promise<unknown>): Promise<void> => {
-      vi.spyOn(ReplicatedLog.prototype, 'iterate').mockImplementationOnce(() =>
+      vi.spyOn(ReplicatedLog.prototype, 'read').mockImplementationOnce(() =>
         expect.unreachable('Interrupted'),
       )
       await expect(move()).rejects.toThrow('Interrupted')
@@ -253,7 +253,10 @@ test(
     back.io.disk.removeTree('/new')
     await interrupt(() => moveToDirectory(back))
     await moveToDirectory(back)
-    expect(await commit('/new', 'd')).toBe(3)
+    const list = await openStateMachine('/new', { ...LIST, io: back.io, journalBytes: 0 })
+    await list.commit('d')
+    expect(list.state.items).toEqual(['a', 'b', 'c', 'd'])
+    await list.close()
   }),
 )
 

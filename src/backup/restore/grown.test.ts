@@ -45,7 +45,9 @@ it('on one machine, it has the defaults of one, and creates topics', async () =>
   await scene.restore(1, ALONE)
   const { image } = (await scene.start(ALONE)).running.metadata
   await scene.world.run(() => createTopic(clientOf(scene, 1), { name: 'new' }))
-  expect(image.configs.ofDefaultBroker()).toEqual(new Map(replicationSettings(1)))
+  expect(image.configs.ofDefaultBroker()).toEqual(
+    new Map([...replicationSettings(1), ['backup.restored.at.ms', expect.any(String)]]),
+  )
 })
 
 it.each([
