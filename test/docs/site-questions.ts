@@ -2,7 +2,7 @@
 export const QUESTIONS: ReadonlyArray<{ readonly answers: RegExp; readonly typed: string[] }> = [
   {
     answers:
-      /replicated-logs.html#on-a-full-disk|limits.html#a-full-disk|runbook.html#highwaterdisk(almostfull|spacelow)|troubleshooting.html#row-(no_space|.*disk.*full)/,
+      /replicated-logs.html#on-a-full-disk|limits.html#a-full-disk|runbook.html#highwaterdisk(almostfull|spacelow)|troubleshooting.html#(a-nodes-disk-is-full|row-(no_space|.*disk.*full))/,
     typed: [
       'full disk',
       'disk is full',
