@@ -12,7 +12,6 @@ COPY deploy/image/aws-sdk /aws-sdk
 RUN npm ci --ignore-scripts --no-audit --prefix /aws-sdk
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
-COPY toolchain toolchain
 RUN npm ci --ignore-scripts --workspaces=false
 COPY . .
 # Only the command and the console are built. The optional dependencies stay: they are the native codecs.

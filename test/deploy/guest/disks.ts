@@ -105,7 +105,7 @@ function baseImage(): Promise<string> {
     cpSync(process.execPath, join(root, 'usr/local/bin/node'))
     await addNpm(root)
     const project = temporaryFolder('project')
-    for (const name of ['package.json', 'package-lock.json', 'toolchain', AWS_SDK]) {
+    for (const name of ['package.json', 'package-lock.json', AWS_SDK]) {
       cpSync(join(projectRoot, name), join(project, name), { recursive: true })
     }
     const flags = ['--ignore-scripts', '--workspaces=false', '--no-audit']
