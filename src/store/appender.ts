@@ -86,7 +86,8 @@ export class Appender {
         // If only a claim has taken its offset, it has lost no race, and need not get in line.
         if (lostAt >= 0) await this.#awaitBriefly(() => machine.appliedEnd > lostAt)
         const isOvertaken = machine.state.revision !== revision || machine.appliedEnd <= lostAt
-        if ((lostAt >= 0 && isOvertaken) || this.#line.length > 0) await this.#awaitTurn(lostAt)
+        if ((lostAt >= 0 && isOvertaken) || this.#line.length > 0)
+          await this.#awaitTurn(lostAt, revision)
         if (machine.state.revision !== revision) return false
       } catch (error) {
         throw notStored(error)
@@ -196,10 +197,12 @@ export class Appender {
   }
 
   /** @param lostAt this instance's applied end when it sent the record that has lost, or -1 */
-  async #awaitTurn(lostAt: number): Promise<void> {
+  async #awaitTurn(lostAt: number, revision: number): Promise<void> {
     const { machine } = this.#context
     const line = this.#line
-    if (!line.includes(this.#writer)) {
+    // Whoever has written in this instance's turn may not know that it waits, as after an opening.
+    const isPassedOver = line[0] === this.#writer && machine.state.revision !== revision
+    if (isPassedOver || !line.includes(this.#writer)) {
       await machine.commit({ writer: this.#writer, waits: true }).catch((error: unknown) => {
         if (!hasCode(error, 'OUT_OF_RANGE')) throw error
       })
