@@ -112,7 +112,7 @@ export class ReplicatedStoreScenario extends StoreClusterScenario {
     nemesis.heal()
     // The callers repeat what has failed.
     await this.sleep(2_000)
-    if (!profile.log.deposesLeader) return
+    if (!profile.log.deposesLeader || this.#programs.length === 0) return
     cutOffWithLeader(world, cluster, prng.pick(this.#programs))
     await this.sleep(DEPOSED_MS)
     nemesis.heal()
