@@ -34,8 +34,11 @@ const builtinsOnDemand = {
   },
 }
 
-/** These load with the first schema of their format. The last three are Ajv's. */
 const BUNDLED = [
+  // Hono is only an ES module, which Jest cannot require. Its adaptor imports it.
+  'hono',
+  '@hono/node-server',
+  // These load with the first schema of their format. The last three are Ajv's.
   '@bufbuild/protobuf',
   'jsonc-parser',
   'ajv',
@@ -217,7 +220,7 @@ export default defineConfig([
       'protocol/index': 'src/protocol/index.ts',
     },
     format: 'esm',
-    dts: { emitDtsOnly: true, sourcemap: false, tsconfig: 'tsconfig.build.json' },
+    dts: { dtsOnly: true, sourcemap: false, tsconfig: 'tsconfig.build.json' },
     clean: false,
   })),
 ])

@@ -68,7 +68,7 @@ export function incidentsText({ ended, fencedIds, shrinks }: Findings): string {
 export function storedBytes({ logDir }: Member, topic: string, partition: number): number {
   const folder = join(logDir, `${topic}-${partition}`)
   // A node may make the folder at its first record, and retention may remove a file at any time.
-  const lenient = { throwIfNoEntry: false }
+  const lenient = { throwIfNoEntry: false } as const
   if (statSync(folder, lenient) === undefined) return 0
   return readdirSync(folder)
     .filter((name) => name.endsWith('.log'))

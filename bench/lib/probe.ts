@@ -31,7 +31,7 @@ function isProduced(port: number, frame: Buffer, topic: string): Promise<boolean
     }
     socket.once('connect', () => socket.write(frame))
     // Length prefix, correlation id, tags, one topic, its name, one partition: index, error code.
-    socket.once('data', (response) =>
+    socket.once('data', (response: Buffer) =>
       done(response.readInt16BE(4 + 4 + 1 + 1 + 1 + topic.length + 1 + 4) === 0),
     )
     socket.once('error', () => done(false))

@@ -117,7 +117,9 @@ export function gathered<V = Buffer>(
       next ??= start(running ?? new Promise<void>((resolve) => setImmediate(resolve)))
       return next
     },
-    close: async () => void (await close()),
+    close: async () => {
+      await close()
+    },
   }
 }
 

@@ -1,5 +1,5 @@
 /** The page's reader on the back end's real scan, with a topic in memory. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { scanRanges } from '../../src/console/messages/scan.ts'
 import type { ScanSource } from '../../src/console/messages/scan.ts'
@@ -55,7 +55,7 @@ it('lists the newest or the oldest records of all partitions, page by page', asy
   const topics = fc.array(partition, { maxLength: 16, size: 'max' })
   const kinds = fc.constantFrom('start', 'end')
   await fc.assert(
-    fc.asyncProperty(topics, kinds, fc.boolean(), async (topic, kind, isHurried) => {
+    fc.property(topics, kinds, fc.boolean(), async (topic, kind, isHurried) => {
       const all = topic.flat().sort(ascending)
       const reader = readerOf(topic, { from: { kind }, isHurried })
       for (const size of [50, 100, 150]) {
@@ -71,7 +71,7 @@ it('lists the newest or the oldest records of all partitions, page by page', asy
 
 it('skips no offset where timestamps are out of order', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(timestamps, { minLength: 5 }), async (topic) => {
+    fc.property(fc.array(timestamps, { minLength: 5 }), async (topic) => {
       const reader = readerOf(topic)
       await reader.more()
       for (const [partition, { length }] of topic.entries()) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { compare, withContext } from './compare.ts'
 import type { Line } from './compare.ts'
@@ -12,7 +12,7 @@ const linesOf = (...names: string[]) =>
 const textsOf = (lines: readonly Line[], ...kinds: string[]) =>
   lines.filter(({ kind }) => kinds.includes(kind)).map(({ text }) => text.trim())
 
-test('the lines give both texts back, with their numbers', () => {
+test('the lines give both texts back, with their numbers', async () => {
   const text = fc.array(fc.constantFrom('{', '}', 'a', 'b', ''), { maxLength: 12 })
   const property = fc.property(text, text, (older, newer) => {
     const { lines } = compare(older, newer)
@@ -21,7 +21,7 @@ test('the lines give both texts back, with their numbers', () => {
     expect(side('before')).toEqual(older.map((it, index) => [index + 1, it]))
     expect(side('after')).toEqual(newer.map((it, index) => [index + 1, it]))
   })
-  fc.assert(property, { seed: 1, numRuns: 500 })
+  await fc.assert(property, { seed: 1, numRuns: 500 })
 })
 
 test('a field that comes or goes is one whole object, and a comma is no change', () => {

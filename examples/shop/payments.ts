@@ -1,5 +1,5 @@
 /** An ordinary Kafka consumer. Another service writes the id of each paid order to `payments`. */
-import { addAbortSignal } from 'node:stream'
+import { addAbortSignal, type Readable } from 'node:stream'
 import { Consumer, stringDeserializers } from '@platformatic/kafka'
 import type { Connection, Orders } from './orders.ts'
 
@@ -32,7 +32,8 @@ export async function consumePayments(
       autocommit: false,
     })
     consumer.on('error', (error) => stream.destroy(error))
-    for await (const message of addAbortSignal(signal, stream)) {
+    addAbortSignal<Readable>(signal, stream)
+    for await (const message of stream) {
       const { partition, value: id } = message
       const offset = Number(message.offset)
       // This only saves a commit: `apply` decides what is a repeat.

@@ -48,7 +48,9 @@ export class ReadOnlyProgram {
 
   #start(): SimProcess {
     const process = this.machine.start('report', (it) => this.#main(it))
-    const restart = (): void => void (this.#hasEnded || (this.process = this.#start()))
+    const restart = (): void => {
+      if (!this.#hasEnded) this.process = this.#start()
+    }
     process.own({ die: () => this.#run.world.schedule(100, 'restart a program', restart) })
     return process
   }

@@ -66,9 +66,9 @@ describe('BufferPool', () => {
     expect(pool.take(256 * KIB).buffer === large.buffer).toBe(true)
   })
 
-  test('never lends the same bytes twice, and never exceeds its limit', () => {
+  test('never lends the same bytes twice, and never exceeds its limit', async () => {
     const step = fc.record({ give: fc.boolean(), sizeBytes: fc.integer({ min: 0, max: 5 * MIB }) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const pool = new BufferPool(6 * MIB)
         const lent: Buffer[] = []

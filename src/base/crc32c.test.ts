@@ -50,8 +50,8 @@ describe('crc32c', () => {
     expect(loadXorProgram([0], 1)).toBeNull()
   })
 
-  it('covers exactly [start, end)', () => {
-    fc.assert(
+  it('covers exactly [start, end)', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2000 }), fc.nat(2000), fc.nat(2000), (data, a, b) => {
         const start = Math.min(a, b, data.length)
         const end = Math.min(Math.max(a, b), data.length)

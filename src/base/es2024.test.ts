@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { groupBy, withResolvers } from './es2024.ts'
 
-it('groups as Map.groupBy does', () => {
+it('groups as Map.groupBy does', async () => {
   const items = fc.array(fc.oneof(fc.integer({ min: -2, max: 2 }), fc.constant(NaN)))
-  fc.assert(
+  await fc.assert(
     fc.property(items, fc.integer({ min: 1, max: 4 }), (numbers, step) => {
       const keyOf = (item: number, index: number): number => (index % step === 0 ? item : -0)
       const groups = [...groupBy(new Set(numbers), keyOf)]

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Fifo } from './fifo.ts'
 
-it('behaves like an array while it grows, wraps and shrinks', () => {
+it('behaves like an array while it grows, wraps and shrinks', async () => {
   const step = fc.tuple(fc.constantFrom('push', 'push', 'shift', 'shift', 'removeFrom'), fc.nat(90))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const fifo = new Fifo<number>()
       const model: number[] = []

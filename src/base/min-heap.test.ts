@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { MinHeap } from './min-heap.ts'
 
-it('returns items in the order of a sorted array', () => {
+it('returns items in the order of a sorted array', async () => {
   // A number is pushed, and null pops.
   const steps = fc.array(fc.option(fc.nat(30), { freq: 3 }), { size: 'medium' })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const heap = new MinHeap<number>((a, b) => a - b)
       let model: number[] = []

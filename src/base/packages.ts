@@ -12,6 +12,7 @@ export const LAZY_PACKAGES = [
   'node-forge',
   'snappy',
   'sonic-boom',
+  'string-width',
 ] as const
 
 export type LazyPackage = (typeof LAZY_PACKAGES)[number]

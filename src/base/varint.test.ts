@@ -32,8 +32,8 @@ const safe = fc.oneof(
 )
 
 describe('varint', () => {
-  it('writes 64-bit values as a BigInt implementation does, and reads them back', () => {
-    fc.assert(
+  it('writes 64-bit values as a BigInt implementation does, and reads them back', async () => {
+    await fc.assert(
       fc.property(safe, (value) => {
         const bytes = written(value)
         expect(bytes).toEqual(twin(BigInt(value)))
@@ -44,8 +44,8 @@ describe('varint', () => {
     )
   })
 
-  it('reads every 64-bit value as the nearest number', () => {
-    fc.assert(
+  it('reads every 64-bit value as the nearest number', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (value) => {
         const bytes = twin(value)
         const read = varint.readVarint64(bytes, 0, bytes.length)
@@ -58,8 +58,8 @@ describe('varint', () => {
     }
   })
 
-  it('reads and writes 32-bit values', () => {
-    fc.assert(
+  it('reads and writes 32-bit values', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(fc.integer(), fc.constantFrom(2 ** 31 - 1, -(2 ** 31), 0, -1, 63, 64)),
         (value) => {
@@ -71,8 +71,8 @@ describe('varint', () => {
     )
   })
 
-  it('reads and writes unsigned 32-bit values', () => {
-    fc.assert(
+  it('reads and writes unsigned 32-bit values', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(fc.nat(0xffff_ffff), fc.constantFrom(0, 127, 128, 2 ** 28, 0xffff_ffff)),
         (value) => {
@@ -86,8 +86,8 @@ describe('varint', () => {
     )
   })
 
-  it('refuses a varint that is truncated at any byte', () => {
-    fc.assert(
+  it('refuses a varint that is truncated at any byte', async () => {
+    await fc.assert(
       fc.property(safe, fc.nat(9), (value, cut) => {
         const bytes = written(value)
         const end = Math.min(cut, bytes.length - 1)

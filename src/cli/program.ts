@@ -12,17 +12,15 @@ import { version } from './version.ts'
 const COMPLETION_NAMES = ['complete', 'completion']
 
 function makeProgram(): Command {
-  return (
-    new Command('highwater')
-      .description("A distributed write-ahead log that speaks Apache Kafka's protocol")
-      .version(version, '-v, --version')
-      // Makes `-v` after a command name an option of that command.
-      .enablePositionalOptions()
-      .showHelpAfterError('(add --help for the options and examples)')
-      .showSuggestionAfterError()
-      .configureOutput({ writeOut: printOut, writeErr: printErr })
-      .exitOverride()
-  )
+  return new Command('highwater')
+    .description("A distributed write-ahead log that speaks Apache Kafka's protocol")
+    .version(version, '-v, --version')
+    // Makes `-v` after a command name an option of that command.
+    .enablePositionalOptions()
+    .showHelpAfterError('(add --help for the options and examples)')
+    .showSuggestionAfterError()
+    .configureOutput({ writeOut: printOut, writeErr: printErr })
+    .exitOverride()
 }
 
 /** Runs the command that `argv` names, and returns its exit code. */

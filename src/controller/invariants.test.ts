@@ -2,7 +2,7 @@
  * Random sequences of decisions must keep every partition safe, by the rules of `invariants.ts` and
  * the stricter ones here. And whatever the controller inherits or is asked, no assertion may fail.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import { present } from '../base/index.ts'
@@ -365,14 +365,14 @@ describe('any sequence of decisions', () => {
     [true, false],
     [false, true],
     [true, true],
-  ])('keeps partitions safe (eligible leaders %s, unclean elections %s)', (elr, unclean) => {
+  ])('keeps partitions safe (eligible leaders %s, unclean elections %s)', async (elr, unclean) => {
     const sequences = fc.array(choices, { minLength: 10, maxLength: 80, size: 'max' })
     const property = fc.property(sequences, fc.nat(), (sequence, seed) => {
       const world = new World(elr, unclean, seed)
       for (const one of [0, 1, 2]) world.take(create(world, { step: 0, a: one, b: 2, c: 0 }))
       for (const one of sequence) takeStep(world, one)
     })
-    fc.assert(property, { numRuns: byDepth(10, 60, 450), endOnFailure: true })
+    await fc.assert(property, { numRuns: byDepth(10, 60, 450), endOnFailure: true })
   })
 
   it('is watched: a leader outside the ISR, a fenced one and an idle replica are seen', () => {
@@ -460,7 +460,7 @@ const wildSteps: readonly Step[] = [
 ]
 
 describe('the check before an append', () => {
-  it('passes every decision, whatever the controller inherits or is asked', () => {
+  it('passes every decision, whatever the controller inherits or is asked', async () => {
     const all = [...steps.filter((step) => step !== create), ...wildSteps, ...wildSteps]
     const sequences = fc.array(fc.tuple(choices, choices), { minLength: 40, maxLength: 60 })
     const property = fc.property(fc.boolean(), fc.boolean(), sequences, (elr, unclean, pairs) => {
@@ -472,7 +472,7 @@ describe('the check before an append', () => {
         expect(() => world.take(records)).not.toThrow()
       }
     })
-    fc.assert(property, { numRuns: byDepth(5, 20, 150), endOnFailure: true })
+    await fc.assert(property, { numRuns: byDepth(5, 20, 150), endOnFailure: true })
   })
 
   /** Broker 1 leads, 2 is in sync, 3 is not, and 4 is in sync but fenced. */

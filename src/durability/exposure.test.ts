@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { NodeReplicas } from '../client/http/index.ts'
 import type { ReplicaDurability } from '../http/index.ts'
@@ -90,10 +90,10 @@ describe('exposureOf', () => {
     expect(found?.lostWith.get(NO_RACK)).toEqual({ records: 20, atWorst: 40 })
   })
 
-  it('adds up, and a larger failure never loses less', () => {
+  it('adds up, and a larger failure never loses less', async () => {
     const end = fc.integer({ min: 0, max: 120 })
     const set = fc.subarray([1, 2, 3], { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(end, end, end, set, (a, b, c, isr) => {
         const nodes = [a, b, c].map((durableEnd, index) =>
           node(index + 1, index + 1 === isr[0] ? { durableEnd, isr } : { durableEnd }),

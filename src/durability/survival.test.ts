@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import { survival } from './survival.ts'
@@ -115,9 +115,9 @@ describe('survival', () => {
     }
   })
 
-  it('names every deciding setting: a change to any other leaves the verdict the same', () => {
+  it('names every deciding setting: a change to any other leaves the verdict the same', async () => {
     const anyCase = fc.constantFrom(...ALL)
-    fc.assert(
+    await fc.assert(
       fc.property(anyCase, anyCase, (one, other) => {
         const { verdict, grounds } = survival(one.guard, one.kind, one.hit)
         const isNamed = (ground: Ground): boolean => grounds.includes(ground)

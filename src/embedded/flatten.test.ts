@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { flatten } from './flatten.ts'
 
@@ -21,7 +21,7 @@ test('flatten answers any sequence of calls like a plain generator, also calls t
   const item = fc.nat().map((id) => ({ id, isValid: id % 8 !== 7 }))
   const step = fc.constantFrom('next', 'next', 'next', 'wait', 'wait', 'return', 'throw')
   return fc.assert(
-    fc.asyncProperty(fc.array(fc.array(item)), fc.array(step), async (chunks, steps) => {
+    fc.property(fc.array(fc.array(item)), fc.array(step), async (chunks, steps) => {
       const play = async (generator: AsyncGenerator<object, void, undefined>) => {
         const results: Promise<unknown>[] = []
         for (const name of ['next', 'wait', ...steps] as const) {

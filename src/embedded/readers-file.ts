@@ -33,6 +33,7 @@ export function retentionFile(
   let isInDoubt = false
   const append = async (entries: readonly Entry[]): Promise<void> => {
     // This throws once the log is closed, when another process may own the directory.
+    // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the getter is the check
     void partition.logStart
     const next = new RetentionTable([...table.entries, ...entries])
     const bytes = encodeReaders(next.entries)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { printJson, readJson } from './json-text.ts'
@@ -51,7 +51,7 @@ function outcomeOf(read: () => Parameters<typeof printJson>[0]): string {
   }
 }
 
-test('a record is read and refused as the library does it, and only where JSON.parse agrees', () => {
+test('a record is read and refused as the library does it, and only where JSON.parse agrees', async () => {
   const literals = String.raw`0 -0 1.50 1E+3 9223372036854775807 true false null "" "é😀" "\"\\" "\ud83d\/\n"`
   const { json } = fc.letrec<{ json: string }>((tie) => ({
     json: fc.oneof(
@@ -65,7 +65,7 @@ test('a record is read and refused as the library does it, and only where JSON.p
   }))
   const slips = ['', ...'"\\,:[]{}01-+.eux/ \t\r\n\v\0\u00a0\u2028'.split(''), '/**/']
   const slip = fc.tuple(fc.nat(), fc.nat(1), fc.constantFrom(...slips))
-  fc.assert(
+  await fc.assert(
     fc.property(json, fc.array(slip, { minLength: 30, maxLength: 30 }), (valid, changes) => {
       const changed = changes.map(([at, cut, added]) => {
         const position = at % (valid.length + 1)

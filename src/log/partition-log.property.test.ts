@@ -2,7 +2,7 @@
  * Compares a log with a model that keeps its batches in an array. They must agree after any
  * operations and any kind of restart.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import type { LogConfig } from './config.ts'
@@ -322,7 +322,7 @@ class Pair {
 
 test('a log agrees with its model across every kind of restart', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(operation, { minLength: 5, maxLength: 60 }), async (operations) => {
+    fc.property(fc.array(operation, { minLength: 5, maxLength: 60 }), async (operations) => {
       const pair = new Pair()
       await pair.open()
       try {

@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Constants } from './constants.ts'
 import { copyResult, isObject } from './encoding/copy-result.ts'
@@ -18,7 +18,7 @@ function sharesObject(a: unknown, b: unknown): boolean {
   return [...objectsOf(b)].some((it) => ofA.has(it))
 }
 
-test('a copied result equals the original, and shares no object with it', () => {
+test('a copied result equals the original, and shares no object with it', async () => {
   const kinds = {
     withMap: true,
     withSet: true,
@@ -36,7 +36,7 @@ test('a copied result equals the original, and shares no object with it', () => 
     expect(copy).toEqual(result)
     expect(sharesObject(copy, result)).toBe(false)
   })
-  fc.assert(property, { examples, seed: 1 })
+  await fc.assert(property, { examples, seed: 1 })
 })
 
 test('a result is copied with a cycle, at any depth, and from another realm', () => {

@@ -112,11 +112,11 @@ describe('requests', () => {
     }
   })
 
-  it('refuses other protocols and noise, and throws nothing', () => {
+  it('refuses other protocols and noise, and throws nothing', async () => {
     expect(decodeRequest(hex(''))).toMatchObject({ reason: 'malformed' })
     expect(decodeRequest(hex('0012 0003 00000001 0007 00'))).toMatchObject({ reason: 'malformed' })
     expect(decodeRequest(Buffer.from('GET / HTTP/1.1\r\n\r\n'))).toMatchObject({ ok: false })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (noise) => {
         expect(decodeRequest(Buffer.from(noise))).toHaveProperty('ok')
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ADD_OPTIONS, checkOptions, QUEUE_OPTIONS, WORK_OPTIONS } from './arguments.ts'
 import { QueueError } from './errors.ts'
@@ -69,10 +69,10 @@ it.each<[string, unknown[], unknown[]]>([
   }
 })
 
-it('option validation rejects every unknown option, and throws only QueueError', () => {
+it('option validation rejects every unknown option, and throws only QueueError', async () => {
   const unknown = fc.oneof(fc.string(), fc.constantFrom('toString', '__proto__', 'delay'))
   const known = fc.constantFrom(...Object.keys(RULES))
-  fc.assert(
+  await fc.assert(
     fc.property(known, unknown, fc.anything({ withNullPrototype: true }), (key, other, value) => {
       fc.pre(!Object.hasOwn(RULES, other) && value !== undefined)
       expect(refusalOf({ [key]: value }) ?? key).toContain(key)

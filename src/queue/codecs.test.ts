@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { plainJson, richJson } from './codecs.ts'
 
@@ -38,7 +38,7 @@ describe('the default codec', () => {
 })
 
 describe('richJson', () => {
-  it('round-trips any nesting of the types that it supports', () => {
+  it('round-trips any nesting of the types that it supports', async () => {
     const leaves = [
       fc.date(),
       fc.bigInt(),
@@ -48,7 +48,7 @@ describe('richJson', () => {
     ]
     const key = fc.constantFrom('a', '$hw', '__proto__')
     const values = fc.anything({ values: leaves, key, withMap: true, withSet: true })
-    fc.assert(
+    await fc.assert(
       fc.property(values, (value) => {
         expect(roundTrip(value)).toStrictEqual(value)
       }),
@@ -63,7 +63,7 @@ describe('richJson', () => {
     expect(() => richJson.encode(new Map([[1, value]]))).toThrow(`cannot keep the ${type}`)
   })
 
-  it('decodes any JSON with forged tags, into a value that is no larger than its text', () => {
+  it('decodes any JSON with forged tags, into a value that is no larger than its text', async () => {
     const sizeOf = (value: unknown): number => {
       if (typeof value === 'string' || value instanceof Uint8Array) return value.length
       if (typeof value !== 'object' || value === null) return 1
@@ -92,7 +92,7 @@ describe('richJson', () => {
       const bytes = Buffer.from(JSON.stringify(value))
       expect(sizeOf(richJson.decode(bytes))).toBeLessThanOrEqual(bytes.length)
     })
-    fc.assert(property, { seed: 1, numRuns: 1000 })
+    await fc.assert(property, { seed: 1, numRuns: 1000 })
   })
 
   it.each([

@@ -35,7 +35,9 @@ it(
   inWorld(async (world) => {
     const queue = await world.open('q')
     let doneCount = 0
-    queue.work(() => void doneCount++)
+    queue.work(() => {
+      doneCount++
+    })
     for (const outage of [1, 2, 3]) {
       await queue.add('')
       await world.until(() => doneCount === outage)

@@ -411,7 +411,7 @@ describe('dead letters', () => {
       await bury(world, ['a', 'b', 'c', 'd', 'e'])
       const calls = [one.retryDeadLetters(['b', 'd']), two.retryDeadLetters(['d', 'b'])]
       const counts = await Promise.all([...calls, three.deleteDeadLetters(['c'])])
-      expect(counts.sort()).toEqual([0, 1, 2])
+      expect(counts.sort((a, b) => a - b)).toEqual([0, 1, 2])
       expect((await lettersOf(one)).map(({ id }) => id).sort()).toEqual(['a', 'e'])
       const [first, second] = await Promise.all([one.retryDeadLetters(), two.retryDeadLetters()])
       expect(first + second).toBe(2)

@@ -32,7 +32,12 @@ class Format {
       freeze: (state) => {
         const { count } = state
         this.frozenCountMax = Math.max(this.frozenCountMax, ++this.frozenCount)
-        return { parts: () => this.#partsOf(count, state), release: () => void this.frozenCount-- }
+        return {
+          parts: () => this.#partsOf(count, state),
+          release: () => {
+            this.frozenCount--
+          },
+        }
       },
       decoder: () => {
         let sizeBytes = 0

@@ -10,9 +10,9 @@ function frameOf(body: Buffer): Buffer {
 }
 
 describe('FrameReader', () => {
-  test('gives back the frames whatever the pieces they arrive in', () => {
+  test('gives back the frames whatever the pieces they arrive in', async () => {
     const bodies = fc.array(fc.uint8Array({ minLength: 1, maxLength: 200 }), { maxLength: 8 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         bodies,
         fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),

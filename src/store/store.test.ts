@@ -663,7 +663,12 @@ test.for<[string, (tx: Tx) => unknown, unknown]>([
   embedded(async ({ open }) => {
     const store = await open()
     await store.transact((tx) => put(tx, { cents: 100 }))
-    const error = await answerOf(store.transact((tx) => void [add('paid', 1)(tx), work(tx)]))
+    const error = await answerOf(
+      store.transact((tx) => {
+        add('paid', 1)(tx)
+        work(tx)
+      }),
+    )
     const cents = store.read((view) => (view.get('things', 'ada') as Account | undefined)?.cents)
     expect([error, cents, centsOf(store, 'paid')]).toEqual(
       typeof outcome === 'string' ? [outcome, 100, undefined] : [undefined, outcome, 1],

@@ -23,9 +23,9 @@ describe('Writer', () => {
     expect(buffers[1]?.buffer).toBe(large.buffer)
   })
 
-  it('writes byte fields of any size in order, whether it copies them or not', () => {
+  it('writes byte fields of any size in order, whether it copies them or not', async () => {
     const sizes = fc.array(fc.oneof(fc.nat(20), fc.integer({ min: 4000, max: 4200 })))
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.boolean(), (all, nested) => {
         const parts = all.map((size, index) => Buffer.alloc(size, index + 1))
         const writer = new Writer(16)

@@ -47,7 +47,7 @@ test('topic: a deleted topic comes back, equal to the byte', async () => {
   const client = new TestClient(cluster.bootstrap)
   const kafka = new kafkajs.Kafka({
     brokers: cluster.bootstrap.split(','),
-    logLevel: 0,
+    logLevel: kafkajs.logLevel.NOTHING,
     connectionTimeout: 60_000,
     retry: { retries: 30, maxRetryTime: 2_000 },
   })

@@ -504,7 +504,9 @@ describe('group', () => {
 
   it('as a queue says why its dead letters cannot be written', { tags: 'ci' }, async () => {
     const own = await startTestCluster({ brokers: 1, http: true, topics: ['poison', 'dlq.closed'] })
-    onTestFinished(async () => void (await own.close()))
+    onTestFinished(async () => {
+      await own.close()
+    })
     await own.topic('poison').seed(['1'])
     await own.group('stuck').configure({ 'errors.deadletterqueue.topic.name': 'dlq.closed' })
     const take = ['consume', 'poison', '-G', 'stuck', '--group-type', 'share', '-c', '1']

@@ -19,7 +19,9 @@ interface Doctor {
 
 async function oneBroker(): Promise<TestCluster> {
   const kafka = await startTestCluster({ brokers: 1 })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   return kafka
 }
 

@@ -64,7 +64,9 @@ export async function expectOwnersIntact(brokers: string): Promise<void> {
   await mails.add('duplicate', { id: 'waiting' })
   await mails.add('new', { delayMs: 200 })
   await mails.retryDeadLetters()
-  mails.work(({ value }) => void (value === 'extra' || ran.push(value)))
+  mails.work(({ value }) => {
+    if (value !== 'extra') ran.push(value)
+  })
   await vi.waitFor(async () => {
     expect(ran.length).toBeGreaterThanOrEqual(3)
     expect(await mails.counts()).toMatchObject({ waiting: 0, delayed: 1, dead: 0 })

@@ -64,7 +64,9 @@ export async function startBuiltIn(): Promise<Served> {
       const request = { method, headers, ...(body && { body: JSON.stringify(body) }) }
       return (await fetch(url + path, request)).json()
     },
-    close: async () => void (await kafka.close()),
+    close: async () => {
+      await kafka.close()
+    },
   }
 }
 

@@ -297,7 +297,9 @@ describe('without a named registry', () => {
 
   it('the error says how to turn it on', { tags: 'ci' }, async () => {
     const kafka = await startTestCluster({ brokers: 1 })
-    onTestFinished(async () => void (await kafka.close()))
+    onTestFinished(async () => {
+      await kafka.close()
+    })
     const { code, stderr } = await highwater(['schema', 'list', '-b', kafka.bootstrap])
     expect(stderr).toMatch(/--set schema\.registry\.listener=.*--schema-registry/)
     expect(code).toBe(2)

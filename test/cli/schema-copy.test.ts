@@ -19,7 +19,9 @@ const ALL = '/schemas?deleted=true&withConfig=true'
 
 async function startPair(): Promise<readonly [Served, Served]> {
   const pair = [await startBuiltIn(), await startBuiltIn()] as const
-  onTestFinished(async () => void (await Promise.all(pair.map((it) => it.close()))))
+  onTestFinished(async () => {
+    await Promise.all(pair.map((it) => it.close()))
+  })
   return pair
 }
 

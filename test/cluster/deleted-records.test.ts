@@ -10,7 +10,9 @@ import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 /** Two records on brokers 1 and 2. Broker 2 has stopped, so the ISR is too small to commit. */
 async function startWithStoppedFollower({ hasElr }: { hasElr: boolean }) {
   const kafka = await startTestCluster({ brokers: 3 })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   const { address } = kafka.broker(3)
   const client = new TestClient(address)
   onTestFinished(() => client.close())

@@ -6,7 +6,9 @@ import { startTestCluster } from '../harness/test-cluster.ts'
 
 test('a reader with stale metadata does not stop at the high watermark of a former leader', async () => {
   const kafka = await startTestCluster({ brokers: 3 })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   // Broker 3 stays connected to the others, so its metadata is current.
   const client = new TestClient(kafka.broker(3).address)
   onTestFinished(() => client.close())

@@ -7,7 +7,9 @@ const HOUR_MS = 3_600_000
 
 test('the metrics follow a transaction from its first record to its commit', async () => {
   const cluster = await startTestCluster({ brokers: 1, http: true })
-  onTestFinished(async () => void (await cluster.close()))
+  onTestFinished(async () => {
+    await cluster.close()
+  })
   const kafka = new kafkajs.Kafka({
     brokers: cluster.addresses,
     logLevel: kafkajs.logLevel.NOTHING,
@@ -20,7 +22,9 @@ test('the metrics follow a transaction from its first record to its commit', asy
     idempotent: true,
     transactionTimeout: 600_000,
   })
-  onTestFinished(async () => void (await Promise.all([admin.disconnect(), producer.disconnect()])))
+  onTestFinished(async () => {
+    await Promise.all([admin.disconnect(), producer.disconnect()])
+  })
   await admin.connect()
   await admin.createTopics({ topics: [{ topic: 'orders' }, { topic: 'invoices' }] })
   await producer.connect()

@@ -12,7 +12,9 @@ const block = (language: string): string =>
 
 test('the example of docs/reference/protocol.md prints what the page shows', async () => {
   const kafka = await startTestCluster({ brokers: 1, topics: { orders: { partitions: 3 } } })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   const sources = pathToFileURL(join(projectRoot, 'src/protocol/index.ts')).href
   const { stdout } = await runOk(process.execPath, ['--input-type=module'], {
     stdin: block('js').replace("'highwater/protocol'", JSON.stringify(sources)),

@@ -84,7 +84,9 @@ test('a node loads the registry at its first request, and the formats only in a 
   }
   const args = ['--require', './spy.cjs', 'node_modules/highwater/bin/highwater.cjs', 'start']
   const node = new Child(process.execPath, args, { cwd: installed.folder, env })
-  onTestFinished(async () => void (await node.stop()))
+  onTestFinished(async () => {
+    await node.stop()
+  })
   const line = /^Schema registry: (.*)\n/m
   await node.waitForOutput(line, START_TIMEOUT_MS)
   expect(partsIn(loadedFiles())).toEqual([])

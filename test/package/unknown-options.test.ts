@@ -77,7 +77,9 @@ async function expectRefusals(calls: string[][], targets: Targets, given: Argume
 }
 
 function closedLater<T extends { close(): Promise<unknown> }>(opened: T): T {
-  onTestFinished(async () => void (await opened.close()))
+  onTestFinished(async () => {
+    await opened.close()
+  })
   return opened
 }
 

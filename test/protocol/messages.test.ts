@@ -26,11 +26,13 @@ function versionsOf({ versions: [first, last] }: AnyMessage): number[] {
   return Array.from({ length: last - first + 1 }, (_, index) => first + index)
 }
 
-function forEveryVersion(check: (message: AnyMessage, version: number) => void): void {
+async function forEveryVersion(
+  check: (message: AnyMessage, version: number) => Promise<void>,
+): Promise<void> {
   for (const message of messages) {
     for (const version of sample(versionsOf(message), 2, Infinity)) {
       try {
-        check(message, version)
+        await check(message, version)
       } catch (cause) {
         throw new Error(`${message.name} version ${version}`, { cause })
       }
@@ -69,10 +71,12 @@ function countContainers(value: unknown): number {
   return count
 }
 
-function samples(message: AnyMessage, version: number, count: number): Buffer[] {
-  return fc
-    .sample(arbitraryMessage(message, version), { numRuns: count, seed: firstSeed + version })
-    .map((value) => message.toBuffer(version, value))
+async function samples(message: AnyMessage, version: number, count: number): Promise<Buffer[]> {
+  const values = await fc.sample(arbitraryMessage(message, version), {
+    numRuns: count,
+    seed: firstSeed + version,
+  })
+  return values.map((value) => message.toBuffer(version, value))
 }
 
 describe('every message in every version', () => {
@@ -80,9 +84,9 @@ describe('every message in every version', () => {
     expect(messages.length).toBe(2 * 91 + 4)
   })
 
-  it('decodes to what was encoded, by the same bytes as the twin encoder', () => {
-    forEveryVersion((message, version) => {
-      fc.assert(
+  it('decodes to what was encoded, by the same bytes as the twin encoder', async () => {
+    await forEveryVersion(async (message, version) => {
+      await fc.assert(
         fc.property(arbitraryMessage(message, version), (value) => {
           const bytes = message.toBuffer(version, value)
           expect(bytes).toEqual(encodeByTwin(message, version, value))
@@ -93,9 +97,9 @@ describe('every message in every version', () => {
     })
   })
 
-  it('is the same when it is read and written in steps', () => {
-    forEveryVersion((message, version) => {
-      for (const bytes of samples(message, version, byDepth(2, 5, 10))) {
+  it('is the same when it is read and written in steps', async () => {
+    await forEveryVersion(async (message, version) => {
+      for (const bytes of await samples(message, version, byDepth(2, 5, 10))) {
         const value = finish(message.decodeInSteps(new Reader(bytes), version))
         expect(value).toEqual(message.decode(new Reader(bytes), version))
         const writer = new Writer()
@@ -105,10 +109,10 @@ describe('every message in every version', () => {
     })
   })
 
-  it('passes over unknown tagged fields', () => {
-    forEveryVersion((message, version) => {
+  it('passes over unknown tagged fields', async () => {
+    await forEveryVersion(async (message, version) => {
       if (!message.isFlexible(version)) return
-      fc.assert(
+      await fc.assert(
         fc.property(arbitraryMessage(message, version), arbitraryTags, (value, tags) => {
           const bytes = encodeByTwin(message, version, value, tags)
           expect(decode(message, version, bytes)).toEqual({ value, read: bytes.length })
@@ -118,9 +122,9 @@ describe('every message in every version', () => {
     })
   })
 
-  it('is refused when it is cut short at any byte', () => {
-    forEveryVersion((message, version) => {
-      for (const bytes of samples(message, version, byDepth(1, 1, 3))) {
+  it('is refused when it is cut short at any byte', async () => {
+    await forEveryVersion(async (message, version) => {
+      for (const bytes of await samples(message, version, byDepth(1, 1, 3))) {
         for (const size of sample([...bytes.keys()], 10, Infinity)) {
           expect(decode(message, version, bytes.subarray(0, size))).toBeNull()
         }
@@ -128,16 +132,16 @@ describe('every message in every version', () => {
     })
   })
 
-  it('takes no more objects than bytes, whatever was changed in it', () => {
-    forEveryVersion((message, version) => {
-      const [bytes] = samples(message, version, 1)
+  it('takes no more objects than bytes, whatever was changed in it', async () => {
+    await forEveryVersion(async (message, version) => {
+      const [bytes] = await samples(message, version, 1)
       if (bytes === undefined || bytes.length === 0) return
       const change = fc.record({
         at: fc.nat(bytes.length - 1),
         by: fc.oneof(fc.constantFrom(0xff, 0x7f, 0x80, 0), fc.integer({ min: 0, max: 255 })),
         length: fc.integer({ min: 1, max: 5 }),
       })
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(change, { minLength: 1, maxLength: 6 }), (changes) => {
           const mutant = Buffer.from(bytes)
           for (const { at, by, length } of changes) {
@@ -151,9 +155,9 @@ describe('every message in every version', () => {
     })
   })
 
-  it('is refused or read, never anything else, when the bytes are noise', () => {
-    forEveryVersion((message, version) => {
-      fc.assert(
+  it('is refused or read, never anything else, when the bytes are noise', async () => {
+    await forEveryVersion(async (message, version) => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
           const bytes = Buffer.from(noise)
           const decoded = decode(message, version, bytes)

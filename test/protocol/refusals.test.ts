@@ -34,9 +34,9 @@ function sampleOf(shape: Shape): unknown {
   )
 }
 
-test('the refusal of any request can be encoded, and has no other error code', () => {
+test('the refusal of any request can be encoded, and has no other error code', async () => {
   for (const { api, version } of everyVersion) {
-    const requests = fc.sample(arbitraryMessage(api.request, version), {
+    const requests = await fc.sample(arbitraryMessage(api.request, version), {
       numRuns: byDepth(5, 5, 20),
     })
     const codes = requests.flatMap((request) => codesIn(api, version, request, 'why'))

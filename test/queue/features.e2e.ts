@@ -150,7 +150,7 @@ describe.concurrent('shared state', () => {
     isMended = true
     const counts = await Promise.all([queue.retryDeadLetters(), other.retryDeadLetters()])
     await scene.whenUnfinished(0)
-    expect([counts.toSorted(), ran.toSorted()]).toEqual([[0, 20], numbered(20)])
+    expect([counts.toSorted((a, b) => a - b), ran.toSorted()]).toEqual([[0, 20], numbered(20)])
   })
 
   test("another group's dead letter never becomes a job, and the commands count it", async (context) => {

@@ -55,7 +55,9 @@ describe.concurrent('judge', { tags: 'ci' }, () => {
       const program = join(import.meta.dirname, 'ShareWorker.java')
       const jars = await kafkaJars('newest')
       const java = startJavaTool(program, [scene.broker.bootstrap, scene.name], { jars })
-      context.onTestFinished(async () => void (await java.stop()))
+      context.onTestFinished(async () => {
+        await java.stop()
+      })
       const added: string[] = []
       const byNode: string[] = []
       const byJava: string[] = []

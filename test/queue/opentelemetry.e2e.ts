@@ -251,7 +251,9 @@ describe.each(['embedded', 'replicated'])('%s', (kind) => {
   async function place() {
     if (kind === 'embedded') return { library: embedded, name: temporaryFolder('log'), options: {} }
     const cluster = await startTestCluster({ brokers: 1 })
-    onTestFinished(async () => void (await cluster.close()))
+    onTestFinished(async () => {
+      await cluster.close()
+    })
     const library = replicated as unknown as typeof embedded
     return { library, name: 'shop', options: { brokers: cluster.bootstrap } as object }
   }

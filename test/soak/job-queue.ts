@@ -272,7 +272,10 @@ class QueueSoak {
   }
 
   async #addOne(index: number): Promise<void> {
-    if (this.#random() >= OWN_ID_CHANCE) return void (await this.#add(this.#queue))
+    if (this.#random() >= OWN_ID_CHANCE) {
+      await this.#add(this.#queue)
+      return
+    }
     const id = `order-${index}`
     this.#lastOwnIds.push(id)
     await Promise.all([this.#add(this.#queue, id), this.#add(this.#rival, id)])

@@ -69,7 +69,9 @@ function sceneOf(broker: MortalBroker, load: Load, random: () => number): Scene 
       `exec to first acknowledged produce: ${summary(recoveriesMs)}`,
     ],
     lastWords: () => `broker: ${broker.child.lastWords()}`,
-    close: async () => void (await broker.child.stop(5_000)),
+    close: async () => {
+      await broker.child.stop(5_000)
+    },
   }
 }
 

@@ -44,8 +44,9 @@ async function createScene(python: readonly string[], options: RoundsOptions): P
     stop: () => cluster.stop(),
     notes: (rounds, records) => [`${rounds} pauses, ${records} records, each stored once`],
     lastWords: () => cluster.lastWords(),
-    close: async () =>
-      void (await Promise.all(cluster.nodes.map(({ child }) => child.stop(5_000)))),
+    close: async () => {
+      await Promise.all(cluster.nodes.map(({ child }) => child.stop(5_000)))
+    },
   }
 }
 

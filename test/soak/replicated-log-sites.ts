@@ -85,7 +85,9 @@ async function apache(): Promise<Site> {
     withinOf: () => [],
     check: () => checkOnApache(brokers),
     lastWords: () => nodes.map(({ id, child }) => `node ${id}: ${child.lastWords()}`).join('\n'),
-    close: async () => void (await Promise.all(nodes.map((node) => node.kill()))),
+    close: async () => {
+      await Promise.all(nodes.map((node) => node.kill()))
+    },
   }
 }
 

@@ -95,7 +95,9 @@ const SITES = {
     })
     await cluster.start()
     const { bootstrap: brokers, nodes } = cluster
-    const close = async () => void (await Promise.all(nodes.map((node) => node.kill())))
+    const close = async () => {
+      await Promise.all(nodes.map((node) => node.kill()))
+    }
     return { brokers, nodes, faults: {}, close }
   },
 }

@@ -22,7 +22,9 @@ async function outputOf(...args: string[]): Promise<string> {
 test('an uncleanable partition is named everywhere, and a dynamic setting cures it', async () => {
   const config = { 'log.cleaner.backoff.ms': 50, 'log.cleaner.dedupe.buffer.size': 2_000_000 }
   const kafka = await startTestCluster({ brokers: 1, http: true, config })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   const broker = kafka.broker(1)
   const client = await connectTo(broker.port, PATIENT.timeout)
   const { topicId } = await createTopic(client, { name: 't', configs: CONFIGS })

@@ -82,7 +82,9 @@ test('a restored embedded store repeats messages with their ids, and its sequenc
     open: (settings) => openStore<Tables>(path, settings),
     async backUp(shop) {
       await (await startBackup(shop.log, { url })).close()
-      return async () => void (await restoreLog((path += '.restored'), { url }))
+      return async () => {
+        await restoreLog((path += '.restored'), { url })
+      }
     },
     until: async (isDone) => await expect.poll(isDone).toBe(true),
   })

@@ -71,7 +71,9 @@ test('a restored embedded store has its rows, answers and positions, and refuses
     open: (bank: Bank) => openStore(path, bank.settings),
     async backUp(wallet) {
       await (await startBackup(wallet.log, { url })).close()
-      return async () => void (await restoreLog((path += '.restored'), { url }))
+      return async () => {
+        await restoreLog((path += '.restored'), { url })
+      }
     },
     until: async (isDone) => await expect.poll(isDone).toBe(true),
   })

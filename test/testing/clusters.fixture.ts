@@ -12,7 +12,9 @@ export const PATIENT = { timeout: WAIT_MS, interval: 10 }
 /** Has the topic `orders` unless the options name others. */
 export async function cluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const kafka = await startTestCluster({ topics: ['orders'], ...options })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   return kafka
 }
 

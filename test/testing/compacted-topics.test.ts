@@ -1,8 +1,7 @@
 /** What applications need from compacted topics. */
+import kafkajs from 'kafkajs'
 import { expect, test } from 'vitest'
 import { client, cluster, connected } from './clusters.fixture.ts'
-
-const TOPIC_RESOURCE = 2
 
 test('Schema Registry and Connect find exactly `compact`, and read their own first tombstone', async () => {
   const kafka = await cluster({ brokers: 1 })
@@ -10,7 +9,13 @@ test('Schema Registry and Connect find exactly `compact`, and read their own fir
   const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
   await admin.createTopics({ topics: [{ topic: '_schemas', numPartitions: 1, configEntries }] })
   const { resources } = await admin.describeConfigs({
-    resources: [{ type: TOPIC_RESOURCE, name: '_schemas', configNames: ['cleanup.policy'] }],
+    resources: [
+      {
+        type: kafkajs.ConfigResourceTypes.TOPIC,
+        name: '_schemas',
+        configNames: ['cleanup.policy'],
+      },
+    ],
     includeSynonyms: false,
   })
   expect(resources[0]?.configEntries).toMatchObject([{ configValue: 'compact' }])

@@ -66,7 +66,9 @@ test('HIGHWATER_TEST_BOOTSTRAP skips marked tests, and faults in other tests thr
   expect(needsFaults(declare)).toBe('skipped')
 
   const kafka = await startCluster({ topics: ['orders'] })
-  onTestFinished(async () => void (await kafka.close()))
+  onTestFinished(async () => {
+    await kafka.close()
+  })
   expect(kafka.bootstrap).toBe(host.bootstrap)
   expect(() => kafka.leaderOf('orders')).toThrow('needsFaults(test)')
   await expect(startCluster({ config: { 'num.partitions': 2 } })).rejects.toThrow("option 'config'")

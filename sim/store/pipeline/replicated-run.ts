@@ -144,7 +144,8 @@ export class PipelineScenario extends StoreClusterScenario {
     const { model, isCalm } = this.#pipeline
     if (model.applied.length === 0 || isCalm) return
     const { partition, offset } = this.prng.pick(model.applied)
-    const seek = (this.#audit.seek = { partition, offset, isConfirmed: false as boolean })
+    const seek = { partition, offset, isConfirmed: false }
+    this.#audit.seek = seek
     const program = this.prng.pick(this.#programs)
     seek.isConfirmed = (await program.seek({ to: offset, partition })) !== null
     if (seek.isConfirmed) this.scene.count('seeks back')

@@ -90,7 +90,10 @@ export class Topics {
   async writeSome(): Promise<void> {
     const prng = this.#prng
     const partition = prng.int(0, this.partitionCount - 1)
-    if (prng.chance(0.7)) return void (await unlessFault(this.#produce(partition, this.#drafts())))
+    if (prng.chance(0.7)) {
+      await unlessFault(this.#produce(partition, this.#drafts()))
+      return
+    }
     const aborts = prng.chance(0.5)
     const transact = async (): Promise<true> => {
       const producer = (this.#producer ??= await TransactionalProducer.open(this.#client, 'writer'))

@@ -85,7 +85,9 @@ describe('traps', () => {
     const { shelf, scribe } = await overdue()
     const { store } = shelf
     const moments = [store.copy()]
-    store.intercept = ({ operation }) => void (operation === 'delete' && moments.push(store.copy()))
+    store.intercept = ({ operation }) => {
+      if (operation === 'delete') moments.push(store.copy())
+    }
     // One at a time, so that each copy has one deletion more.
     store.faults = { pageSizeMax: 1 }
     expect(await scribe.writer.clean()).toEqual({ points: 4, packs: 3 })

@@ -13,7 +13,9 @@ export function registerArchiverMetrics(
       name: 'highwater_backup_age_seconds',
       help: 'Time since the cluster was last known to equal the newest exact point of its backup',
       kind: 'gauge',
-      refresh: async () => void (await supervisor.refresh(false)),
+      refresh: async () => {
+        await supervisor.refresh(false)
+      },
       collect: () => [{ value: supervisor.status.ageMs / 1000 }],
     }),
     metrics.register({

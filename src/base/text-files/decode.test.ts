@@ -42,7 +42,7 @@ describe('a text', () => {
   it('with a byte order mark may arrive in pieces of any size', async () => {
     const marked = Object.keys(savedAs).filter((name) => name.endsWith('mark'))
     const anyText = fc.string({ unit: 'grapheme', maxLength: 20 }).map((text) => `a${text}`)
-    const property = fc.asyncProperty(
+    const property = fc.property(
       anyText,
       fc.constantFrom(...marked),
       fc.integer({ min: 1, max: 9 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { plainSetting, readableSetting } from './setting.ts'
 
@@ -66,10 +66,10 @@ describe('readableSetting', () => {
     expect(readableSetting(key, value)).toBe(text)
   })
 
-  it('reads back as the same number', () => {
+  it('reads back as the same number', async () => {
     const keys = fc.constantFrom('retention.ms', 'log.roll.hours', 'retention.bytes')
     const factors = fc.constantFrom(1n, 512n, 1000n, 60_000n, 10n ** 8n, 2n ** 29n, 2n ** 50n)
-    fc.assert(
+    await fc.assert(
       fc.property(keys, fc.bigInt(0n, 2000n), factors, (key, count, factor) => {
         const value = String(count * factor)
         expect(plainSetting(key, readableSetting(key, value) ?? value)).toBe(value)

@@ -50,7 +50,7 @@ test.for([
   expect(read(text, { chunkBytes: 1 })).toEqual(ROWS)
 })
 
-test('reads any cells, however the bytes arrive', () => {
+test('reads any cells, however the bytes arrive', async () => {
   const cell = fc.string({
     unit: fc.constantFrom('ü', ',', ';', '"', '\n', '\r', ' '),
     maxLength: 5,
@@ -67,7 +67,7 @@ test('reads any cells, however the bytes arrive', () => {
       expect(read(lines.join(end), { chunkBytes })).toEqual(wanted)
     },
   )
-  fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: 30 })
 })
 
 test('reads a table of one column, and one with years as names', () => {

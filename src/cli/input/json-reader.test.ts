@@ -36,12 +36,12 @@ const layouts: Readonly<Record<string, (rows: readonly object[]) => string>> = {
 }
 
 describe('JsonReader', () => {
-  it.each(Object.keys(layouts))('reads objects however they arrive: %s', (name) => {
+  it.each(Object.keys(layouts))('reads objects however they arrive: %s', async (name) => {
     const text = fc.oneof(fc.string(), fc.constantFrom('}', '{"', '\\', '],[', 'ü\n'))
     const rows = fc.array(fc.dictionary(text, fc.oneof(text, fc.jsonValue({ maxDepth: 2 }))), {
       maxLength: 4,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(rows, fc.integer({ min: 1, max: 40 }), (objects, size) => {
         // Compares texts, not values. Once an object with the key `\` exists, JSON.parse of Node
         // 24.21 can read the key `"` of a similar object as `\` too.

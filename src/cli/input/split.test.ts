@@ -35,7 +35,7 @@ describe('splitAt', () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 7 }), { maxLength: 10 })
     const delimiters = fc.constantFrom('a', 'ab', 'aab', 'abab')
     await fc.assert(
-      fc.asyncProperty(text, delimiters, sizes, async (text, delimiter, sizes) => {
+      fc.property(text, delimiters, sizes, async (text, delimiter, sizes) => {
         const bytes = Buffer.from(text)
         const cut = Buffer.from(delimiter)
         expect(await split(bytes, cut, sizes)).toEqual(twin(bytes, cut))

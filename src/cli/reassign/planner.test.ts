@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { partitionName } from '../../base/index.ts'
 import { copyBytesOf, planEvacuation, planMoves, targetsOf } from './planner.ts'
@@ -188,8 +188,8 @@ describe('planMoves, whatever the cluster', () => {
     { minLength: 32, maxLength: 32 },
   )
 
-  it('ends with whole partitions on the given brokers, in as many racks as can be, and is done then', () => {
-    fc.assert(
+  it('ends with whole partitions on the given brokers, in as many racks as can be, and is done then', async () => {
+    await fc.assert(
       fc.property(
         cluster(true),
         fc.option(someSizes, { freq: 2 }),
@@ -211,8 +211,8 @@ describe('planMoves, whatever the cluster', () => {
     )
   })
 
-  it('without racks evens out bytes as far as the largest partition allows, and never widens the gap', () => {
-    fc.assert(
+  it('without racks evens out bytes as far as the largest partition allows, and never widens the gap', async () => {
+    await fc.assert(
       fc.property(cluster(false), someSizes, ({ placements, brokers }, list) => {
         const ids = brokers.map(({ id }) => id)
         const sizes = sizesOf(placements, (index) => list[index] ?? 0)
@@ -232,8 +232,8 @@ describe('planMoves, whatever the cluster', () => {
     )
   })
 
-  it('gives a closed broker no replica, and without racks takes none from it', () => {
-    fc.assert(
+  it('gives a closed broker no replica, and without racks takes none from it', async () => {
+    await fc.assert(
       fc.property(cluster(false), fc.option(someSizes), ({ placements, brokers }, list) => {
         const sizes = sizesOf(placements, (index) => list?.[index] ?? 0)
         const all = [...brokers, { id: 8, rack: null }].map((it) => ({
@@ -246,8 +246,8 @@ describe('planMoves, whatever the cluster', () => {
     )
   })
 
-  it('evacuates a broker with one copy for each of its replicas, and loses no rack that it could keep', () => {
-    fc.assert(
+  it('evacuates a broker with one copy for each of its replicas, and loses no rack that it could keep', async () => {
+    await fc.assert(
       fc.property(cluster(true), ({ placements, brokers }) => {
         const others = [1, 3, 4, 5, 6, 7].map((id) => ({ id, rack: brokers[id - 1]?.rack ?? 'a' }))
         const racksOf = (ids: readonly number[]): number =>
@@ -265,8 +265,8 @@ describe('planMoves, whatever the cluster', () => {
     )
   })
 
-  it('without racks balances the brokers with the fewest possible moves', () => {
-    fc.assert(
+  it('without racks balances the brokers with the fewest possible moves', async () => {
+    await fc.assert(
       fc.property(cluster(false), ({ placements, brokers }) => {
         const ids = brokers.map(({ id }) => id)
         const moves = planMoves(placements, brokers)

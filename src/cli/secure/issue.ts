@@ -78,7 +78,7 @@ function readCa(directory: string, days: number): Identity {
     throw new UsageError(`Cannot use --days ${days}: the CA lasts only ${daysLeft} more days`)
   }
   return {
-    key: key.export({ format: 'pem', type: 'pkcs8' }).toString(),
+    key: key.export({ format: 'pem', type: 'pkcs8' }),
     certificate: certificate.toString(),
   }
 }

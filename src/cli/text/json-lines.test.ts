@@ -22,7 +22,7 @@ function fromJsonLine(line: string): ProducedRecord {
 }
 
 describe('JSON lines', () => {
-  it('round-trip every record', () => {
+  it('round-trip every record', async () => {
     const records = fc.record({
       offset: fc.nat(),
       timestampMs: fc.integer({ min: 0, max: 2 ** 45 }),
@@ -30,7 +30,7 @@ describe('JSON lines', () => {
       value: content,
       headers: fc.array(fc.record({ key: fc.string(), value: content })),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(records, (record) => {
         const line = toJsonLine(source, record)
         expect(line).not.toContain('\n')

@@ -2,7 +2,8 @@
  * Tables for people: columns without borders, as wide as their widest cell, in characters of any
  * width.
  */
-import stringWidth from 'string-width'
+import type * as StringWidth from 'string-width'
+import { loadPackage } from '../../base/index.ts'
 import { oneLine } from '../output.ts'
 
 export type Cell = string | number | boolean | null | undefined
@@ -15,8 +16,8 @@ export interface Column<Row> {
 
 const GAP = '  '
 const ASCII = /^[ -~]*$/
-/** Vowel marks and the like, to which the library gives a column. It needs those that join emoji. */
-const WITHOUT_WIDTH = /(?!\u200D|\uFE0F)[\p{Mn}\p{Default_Ignorable_Code_Point}]/gu
+
+let stringWidth: typeof StringWidth.default | undefined
 
 /**
  * The lines of a table, its titles first, each ending in a newline. An empty cell is `-`, so that
@@ -46,9 +47,11 @@ function toSameWidth(cells: readonly string[], align: Column<never>['align']): s
   })
 }
 
-/** The library searches each text for all emoji, which takes long, and nearly all cells are ASCII. */
+/** The library takes long to load, and nearly all cells are ASCII. */
 function widthOf(text: string): number {
-  return ASCII.test(text) ? text.length : stringWidth(text.replaceAll(WITHOUT_WIDTH, ''))
+  if (ASCII.test(text)) return text.length
+  stringWidth ??= (loadPackage('string-width') as typeof StringWidth).default
+  return stringWidth(text)
 }
 
 function cellText(cell: Cell): string {

@@ -32,8 +32,9 @@ function read(world: QueueWorld, kind: (typeof KINDS)[number], held?: Promise<vo
       return null
     },
     warn: (message) => void said.push(message),
-    onWait: (waits) =>
-      void (waits.some(({ cause }) => cause === 'no leader') && said.push('no leader')),
+    onWait: (waits) => {
+      if (waits.some(({ cause }) => cause === 'no leader')) said.push('no leader')
+    },
   } satisfies FetchLoopOptions
   const inGroup = {
     ...options,

@@ -24,8 +24,9 @@ function read(world: QueueWorld, kind: (typeof KINDS)[number], numbers: number[]
     signal: stop.signal,
     take: async ({ records }) => (values.push(...records.map(({ value }) => String(value))), null),
     warn: () => {},
-    onWait: (waits) =>
-      void (waits.some(({ cause }) => cause === 'no leader') && values.push('no leader')),
+    onWait: (waits) => {
+      if (waits.some(({ cause }) => cause === 'no leader')) values.push('no leader')
+    },
   } satisfies FetchLoopOptions
   const inGroup = {
     ...options,

@@ -41,7 +41,7 @@ describe('assignRange', () => {
     expect(assignRange([member('a', 'gone')], new Map()).get('a')).toEqual([])
   })
 
-  it('gives every partition to exactly one member that reads the topic', () => {
+  it('gives every partition to exactly one member that reads the topic', async () => {
     const topics = ['t', 'u', 'v']
     const subscribers = fc.uniqueArray(
       fc.record({
@@ -52,7 +52,7 @@ describe('assignRange', () => {
       { selector: ({ memberId }) => memberId, maxLength: 6 },
     )
     const sizes = fc.array(fc.integer({ min: 0, max: 9 }), { minLength: 3, maxLength: 3 })
-    fc.assert(
+    await fc.assert(
       fc.property(subscribers, sizes, (subscribers, sizes) => {
         const counts = new Map(topics.map((topic, index) => [topic, sizes[index] ?? 0]))
         const assigned = assignRange(subscribers, counts)

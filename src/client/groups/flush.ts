@@ -29,13 +29,11 @@ export async function flushGroup(
     for (const outcome of await Promise.allSettled(brokers.map(({ nodeId }) => flushAt(nodeId))))
       if (outcome.status === 'rejected') throw outcome.reason
   } catch (error) {
-    if (
-      !(
-        error instanceof KafkaError ||
-        error instanceof UnreachableError ||
-        error instanceof RpcError
-      )
-    )
+    if (!(
+      error instanceof KafkaError ||
+      error instanceof UnreachableError ||
+      error instanceof RpcError
+    ))
       throw error
     warn(
       `A power cut in the next seconds may take back the new offsets of group '${groupId}'. ${error.message}`,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { buildBatch, readRecords } from '../../records/index.ts'
 import { guessNumber } from '../decoding/index.ts'
@@ -18,7 +18,7 @@ const GROUPS = [
 ]
 const decode: Decode = (record, part) => guessNumber(record[part] ?? Buffer.of())
 
-it.each(GROUPS)('a scan changes no verdict on %j and its like', (...group) => {
+it.each(GROUPS)('a scan changes no verdict on %j and its like', async (...group) => {
   const text = fc.array(fc.constantFrom(...group, 'x'), { minLength: 1, maxLength: 2 })
   const piece = fc.oneof(
     { weight: 12, arbitrary: text.map((it) => Buffer.from(it.join(''))) },
@@ -33,7 +33,7 @@ it.each(GROUPS)('a scan changes no verdict on %j and its like', (...group) => {
   const batch = fc
     .array(fc.record({ key: part, value: part, headers }), { minLength: 1 })
     .map((drafts) => readRecords(buildBatch(drafts)))
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.boolean(), batch, batch, (wanted, ignoresCase, records, others) => {
       const filter = { text: wanted.join(''), ignoresCase }
       const judged = [...records, ...others, ...records.toReversed()]

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { compile } from '../decoding/codecs/index.ts'
 import { writeFrame } from '../decoding/index.ts'
@@ -158,12 +158,12 @@ it.each([
   expect(clueTest(cluesOf(filter, codec))(NESTED) ? 'passes' : 'drops').toBe(byClue)
 })
 
-it('no clue drops a record that matches', () => {
+it('no clue drops a record that matches', async () => {
   const values = fc.oneof(
     fc.string({ unit: 'grapheme' }).map((it) => [it, `{"string":${JSON.stringify(it)}}`] as const),
     fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map((it) => [`${it}`, `{"long":${it}}`] as const),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.boolean(), ([text, json], ignoresCase) => {
       const wanted = ignoresCase ? text.replaceAll(/[a-zä]/g, (it) => it.toUpperCase()) : text
       const filter = { ...field(`v=${wanted}`), ignoresCase }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { scanRanges } from './scan.ts'
 import type { ScanSource } from './scan.ts'
@@ -20,7 +20,7 @@ const cases = fc.record({
 
 it('finds every match exactly once, however the scans are cut or fail', async () => {
   await fc.assert(
-    fc.asyncProperty(cases, async ({ topic, fetchSize, failingFetches, isHurried, ...query }) => {
+    fc.property(cases, async ({ topic, fetchSize, failingFetches, isHurried, ...query }) => {
       let fetches = 0
       const source: ScanSource = {
         isOver: () => isHurried,

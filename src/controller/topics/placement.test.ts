@@ -74,13 +74,13 @@ describe('placeReplicas', () => {
     expect(new Set(followersOfOne)).toEqual(new Set([2, 3, 4, 5]))
   })
 
-  it('keeps its rules in any cluster', () => {
+  it('keeps its rules in any cluster', async () => {
     const rack = fc.constantFrom('a', 'b', 'c', null)
     const anyBrokers = fc.array(fc.record({ rack, fenced: fc.boolean() }), {
       minLength: 1,
       maxLength: 9,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(anyBrokers, fc.nat(8), fc.nat(1000), (shapes, more, seed) => {
         const brokers = shapes.map((shape, id) => ({ ...shape, id }))
         fc.pre(brokers.some(({ fenced }) => !fenced))

@@ -176,8 +176,8 @@ class World {
 }
 
 describe('random histories', () => {
-  it('keep every group consistent, and equal to its log', () => {
-    fc.assert(
+  it('keep every group consistent, and equal to its log', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { minLength: 5, maxLength: 90, size: 'max' }), (actions) => {
         const world = new World()
         for (const next of actions) world.run(next)
@@ -190,8 +190,8 @@ describe('random histories', () => {
     )
   })
 
-  it('always come to an end: with time, nobody waits for an answer', () => {
-    fc.assert(
+  it('always come to an end: with time, nobody waits for an answer', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { minLength: 5, maxLength: 60, size: 'max' }), (actions) => {
         const world = new World()
         for (const next of actions) world.run(next)

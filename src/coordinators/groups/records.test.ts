@@ -141,9 +141,9 @@ describe('records', () => {
     expect(() => readGroupMetadata(value)).toThrow('found version 5, wanted 0 to 4')
   })
 
-  it('are read as they were written', () => {
+  it('are read as they were written', async () => {
     const uuid = fc.constantFrom(ZERO_UUID, committed.topicId)
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.string(),
         fc.string(),

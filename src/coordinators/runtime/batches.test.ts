@@ -2,12 +2,12 @@ import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { draftBatch, partsOf } from './batches.ts'
 
-it('cuts records into parts that fit a batch each, and loses none', () => {
+it('cuts records into parts that fit a batch each, and loses none', async () => {
   const record = fc.record({
     key: fc.uint8Array({ maxLength: 60 }).map((bytes) => Buffer.from(bytes)),
     value: fc.option(fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes))),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record), fc.integer({ min: 600, max: 2_000 }), (records, sizeMax) => {
       const parts = [...partsOf(records, sizeMax)]
       expect(parts.flat()).toEqual(records)

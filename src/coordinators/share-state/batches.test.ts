@@ -28,8 +28,8 @@ function model(all: readonly StateBatch[], startOffset: number): StateBatch[] {
   return merged
 }
 
-test('each offset keeps its highest delivery count and state, in whatever order they come', () => {
-  fc.assert(
+test('each offset keeps its highest delivery count and state, in whatever order they come', async () => {
+  await fc.assert(
     fc.property(batches, batches, fc.integer({ min: -1, max: 20 }), (first, second, start) => {
       const merged = mergeBatches(mergeBatches([], first, -1), second, start)
       expect(merged).toEqual(model([...first, ...second], start))

@@ -29,7 +29,9 @@ export class Shop {
     this.#process.kill()
     this.#process = this.host.process('program')
     this.events = []
-    const onEvent = (event: LogEvent) => void (event.level !== 'info' && this.events.push(event))
+    const onEvent = (event: LogEvent) => {
+      if (event.level !== 'info') this.events.push(event)
+    }
     return { io: this.#process.io, journalBytes: 256 * 1024, onEvent }
   }
 

@@ -183,7 +183,9 @@ test('a power cut at any disk call loses no transaction beside snapshots, a full
     })
     const { world } = machine
     const store = await world.settle(open())
-    await run(async () => void (await fill(store, 6)))
+    await run(async () => {
+      await fill(store, 6)
+    })
     /** The key 'last' tells which rows there must be. */
     const step = (number: number) =>
       store.transact((tx) => {

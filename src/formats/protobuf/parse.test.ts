@@ -3,8 +3,10 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import { WireType } from '@bufbuild/protobuf/wire'
 import {
   DescriptorProtoSchema,
+  Edition,
   FieldOptionsSchema,
   FileDescriptorProtoSchema,
+  SymbolVisibility,
 } from '@bufbuild/protobuf/wkt'
 import { describe, expect, test } from 'vitest'
 import { Prng } from '../../base/index.ts'
@@ -155,14 +157,24 @@ describe('an invalid descriptor', () => {
   })
 
   const empty = 'google/protobuf/empty.proto'
-  const enumType = [{ name: 'E', visibility: 1, value: [{ name: 'A', number: 0 }] }]
+  const enumType = [
+    { name: 'E', visibility: SymbolVisibility.VISIBILITY_LOCAL, value: [{ name: 'A', number: 0 }] },
+  ]
   test.each<[MessageInitShape<typeof FileDescriptorProtoSchema>, string]>([
     [{ syntax: 'proto3', optionDependency: [empty] }, '"import option", which needs edition 2024'],
     [
-      { syntax: 'editions', edition: 1001, dependency: [empty], weakDependency: [0] },
+      {
+        syntax: 'editions',
+        edition: Edition.EDITION_2024,
+        dependency: [empty],
+        weakDependency: [0],
+      },
       '"import weak", which edition 2024 does not allow',
     ],
-    [{ messageType: [{ name: 'M', visibility: 2 }] }, 'M has "export", which needs edition 2024'],
+    [
+      { messageType: [{ name: 'M', visibility: SymbolVisibility.VISIBILITY_EXPORT }] },
+      'M has "export", which needs edition 2024',
+    ],
     [{ messageType: [{ name: 'M', enumType }] }, 'E has "local", which needs edition 2024'],
   ])('a new one is refused if its syntax has no keyword for a part of it: %#', (file, cause) => {
     expect(refusal(descriptor(file))).toContain(cause)
@@ -170,7 +182,7 @@ describe('an invalid descriptor', () => {
   })
 
   test('an unknown edition is refused by name', () => {
-    expect(refusal(descriptor({ syntax: 'editions', edition: 1002 }))).toContain(
+    expect(refusal(descriptor({ syntax: 'editions', edition: Edition.EDITION_2026 }))).toContain(
       'the edition is "2026"',
     )
   })

@@ -119,6 +119,7 @@ function fieldProto(field: Tree.Field, file: Tree.File): wkt.FieldDescriptorProt
     name: field.name,
     number: field.number,
     label: LABELS[field.label],
+    // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- `code` is this enum's number
     type: SCALARS.get(type.name)?.code ?? named,
     jsonName: field.jsonName ?? defaultJsonName(field.name),
     options: optionsProto(wkt.FieldOptionsSchema, field),

@@ -237,7 +237,9 @@ function streaming(make: MakeHarness): void {
     slow.server.connection.pause()
     let count = 0
     // Each write follows the last, until the kernel has no room.
-    const writeOn = (): void => void (count < 1_000 && write(slow, count++ % 200, writeOn))
+    const writeOn = (): void => {
+      if (count < 1_000) write(slow, count++ % 200, writeOn)
+    }
     writeOn()
     await sleep(harness.io.clock, 50)
     write(other, 0xee)

@@ -28,6 +28,7 @@ interface Registry {
 }
 
 const SCOPE = 'highwater'
+/* oxlint-disable typescript/no-unsafe-enum-assignment -- the API's package may not be installed */
 const KINDS: Record<SpanOptions['kind'], Api.SpanKind> = {
   internal: 0,
   client: 2,
@@ -42,6 +43,7 @@ const KINDS_BY_CHOICE = new Map([
   ['none', []],
 ])
 const STATUS_ERROR: Api.SpanStatusCode.ERROR = 2
+/* oxlint-enable typescript/no-unsafe-enum-assignment */
 
 let current: OpenTelemetry | undefined
 

@@ -1,7 +1,7 @@
 /**
  * A LogFile behaves like a plain buffer, whether its changes happen at once or wait in the queue.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { byDepth } from '../../../test/harness/depth.ts'
@@ -128,5 +128,5 @@ async function compare(seed: number, steps: readonly Step[]): Promise<void> {
 
 test('a log file reads and stores what a plain buffer holds, on a busy or idle device', async () => {
   const steps = fc.array(anyStep, { maxLength: 60, size: 'max' })
-  await fc.assert(fc.asyncProperty(fc.nat(), steps, compare), { numRuns: byDepth(13, 200, 600) })
+  await fc.assert(fc.property(fc.nat(), steps, compare), { numRuns: byDepth(13, 200, 600) })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { LeaderEpochCache } from './leader-epochs.ts'
 
@@ -59,10 +59,10 @@ test('leader epochs can be truncated from the end and from the start', () => {
   expect(epochs.latest).toBe(-1)
 })
 
-test('leader epochs and their start offsets ascend after any sequence of operations', () => {
+test('leader epochs and their start offsets ascend after any sequence of operations', async () => {
   const number = fc.integer({ min: 0, max: 20 })
   const step = fc.tuple(fc.constantFrom('assign', 'end', 'start'), number, number)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const epochs = new LeaderEpochCache()
       for (const [what, a, b] of steps) {

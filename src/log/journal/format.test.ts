@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { crc32c, randomUuid, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
@@ -175,9 +175,9 @@ describe('journal frames', () => {
 
 describe('the ring of a journal', () => {
   /** After any sequence of writes and releases, all needed frames are intact and in order. */
-  test('never overwrites a needed frame, and records which frames are needed', () => {
+  test('never overwrites a needed frame, and records which frames are needed', async () => {
     const step = fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), freed: fc.nat(6) })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 4, max: 20 }),
         fc.array(step, { maxLength: 60 }),

@@ -44,7 +44,7 @@ async function begin({ seed = 1, hasDirectWrites = true } = {}) {
     return Promise.all([log(0), log(1), log(2)])
   }
   const logs = await world.settle(open())
-  /** Begins a commit of each log, 0.2 ms apart. Resolves with promises of their outcomes. */
+  /** Begins a commit of each log, 0.2 ms apart. Resolves without waiting for their `outcomes`. */
   const stagger = async (some: readonly PartitionLog[]) => {
     const outcomes: Promise<string>[] = []
     for (const log of some) {
@@ -56,9 +56,9 @@ async function begin({ seed = 1, hasDirectWrites = true } = {}) {
       )
       await world.run({ forMs: 0.2 })
     }
-    return outcomes
+    return { outcomes: Promise.all(outcomes) }
   }
-  for (let round = 0; round < 8; round++) await world.settle(Promise.all(await stagger(logs)))
+  for (let round = 0; round < 8; round++) await world.settle((await stagger(logs)).outcomes)
   return {
     world,
     volume,
@@ -85,7 +85,7 @@ test.each([
   'of three commits in a row, one flush later $unflushed are left (direct writes: $hasDirectWrites)',
   async ({ hasDirectWrites, unflushed }) => {
     const scene = await begin({ hasDirectWrites })
-    void (await scene.stagger(scene.logs))
+    await scene.stagger(scene.logs)
     await scene.world.run({ forMs: 0.9 })
     expect(scene.unflushed()).toEqual(unflushed)
   },
@@ -93,7 +93,7 @@ test.each([
 
 test('a log is never in both frames', async () => {
   const { world, logs, stagger, unflushed } = await begin()
-  void (await stagger([logs[0], logs[0], logs[1]]))
+  await stagger([logs[0], logs[0], logs[1]])
   await world.run({ forMs: 0.9 })
   expect(unflushed()).toEqual([1, 0, 0])
 })
@@ -101,11 +101,11 @@ test('a log is never in both frames', async () => {
 test('a second frame that ends first is confirmed after the first, and no third begins', async () => {
   const { world, logs, stagger, unflushed, frames, injectIntoFrame } = await begin()
   injectIntoFrame(1, SLOW)
-  const outcomes = await stagger(logs)
+  const { outcomes } = await stagger(logs)
   await world.run({ forMs: 50 })
   expect(frames().at(-1)?.entries).toMatchObject([{ name: 't-1' }])
   expect(unflushed()).toEqual([1, 1, 1])
-  expect(await world.settle(Promise.all(outcomes))).toEqual(['durable', 'durable', 'durable'])
+  expect(await world.settle(outcomes)).toEqual(['durable', 'durable', 'durable'])
 })
 
 test('a torn frame before a whole one is no damage, and the whole one is replayed', async () => {
@@ -114,7 +114,7 @@ test('a torn frame before a whole one is no damage, and the whole one is replaye
     const { world, logs, stagger, frames, injectIntoFrame, ...scene } = await begin({ seed })
     const [first, second, third] = logs.map(({ logEnd }) => logEnd) as [number, number, number]
     injectIntoFrame(1, SLOW)
-    void (await stagger(logs.slice(0, 2)))
+    await stagger(logs.slice(0, 2))
     await world.run({ forMs: 50 })
     scene.powerCut()
     if (frames().at(-2)?.logicalPosition !== frames().at(-1)?.previousPosition) tornCount += 1
@@ -127,7 +127,7 @@ test('a torn frame before a whole one is no damage, and the whole one is replaye
 
 test.each([0, 1])('damage in frame %i of two that overlapped is reported', async (index) => {
   const { world, volume, logs, stagger, frames, ...scene } = await begin()
-  await world.settle(Promise.all(await stagger(logs.slice(0, 2))))
+  await world.settle((await stagger(logs.slice(0, 2))).outcomes)
   await world.settle(commit(logs[2]))
   const last = frames().slice(-3)
   expect(last.map((it) => it.overlapsPrevious)).toEqual([false, true, false])
@@ -145,7 +145,7 @@ test.each([
   '$restMs ms after a last pair, damage in its first frame is $event',
   async ({ restMs, event }) => {
     const { world, volume, logs, stagger, frames, ...scene } = await begin()
-    await world.settle(Promise.all(await stagger(logs.slice(0, 2))))
+    await world.settle((await stagger(logs.slice(0, 2))).outcomes)
     const [first, second] = frames().slice(-2)
     expect(second?.overlapsPrevious).toBe(true)
     await world.run({ forMs: restMs })
@@ -164,7 +164,8 @@ test('a frame that is ahead of its segment stays needed when another follows', a
   logs[0].appendLeaderBatches([buffer], { ...EPOCH, beginsFlush: true })
   const first = logs[0].flush()
   await world.run({ forMs: 0.2 })
-  await world.settle(Promise.all([first, ...(await stagger([logs[1]]))]))
+  const { outcomes } = await stagger([logs[1]])
+  await world.settle(Promise.all([first, outcomes]))
   expect(frames().at(-2)).toMatchObject({ isNeeded: true, entries: [{ name: 't-0' }] })
 })
 
@@ -181,8 +182,8 @@ test.each([
     const { flushes } = journal.stats
     injectIntoFrame(nth, { kind: 'fail', code })
     injectIntoFrame(3 - nth, SLOW)
-    const outcomes = await stagger(logs.slice(0, 2))
-    expect(await world.settle(Promise.all(outcomes))).toEqual([outcome, outcome])
+    const { outcomes } = await stagger(logs.slice(0, 2))
+    expect(await world.settle(outcomes)).toEqual([outcome, outcome])
     if (outcome === 'FAILED') return
     // Neither frame has counted: the segments were synced.
     expect([journal.stats.flushes, volume.has(JOURNAL)]).toEqual([flushes, false])

@@ -10,7 +10,7 @@ const batch = fc.record({
 })
 const read = fc.record({ at: fc.nat(), count: fc.integer({ min: 1, max: 4 }), trims: fc.nat(9) })
 
-test('scans that readers begin and join in any order tell which batches are aborted', () => {
+test('scans that readers begin and join in any order tell which batches are aborted', async () => {
   const log = fc.array(batch, { minLength: 20, maxLength: 60 })
   const property = fc.property(log, fc.array(read, { minLength: 30 }), (batches, reads) => {
     const buffers = batches.map(({ producerId, kind }, offset) => {
@@ -53,5 +53,5 @@ test('scans that readers begin and join in any order tell which batches are abor
       if (trims === 0) scan.trimBelow(offset)
     }
   })
-  fc.assert(property, { numRuns: 200 })
+  await fc.assert(property, { numRuns: 200 })
 })

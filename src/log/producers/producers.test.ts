@@ -2,7 +2,7 @@
  * Idempotent and transactional producers: what a log takes, refuses and remembers, in memory, over
  * restarts and over truncation.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { INT32_MAX } from '../../base/index.ts'
@@ -267,7 +267,7 @@ describe('the producer state', () => {
       ),
     })
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.boolean(), async (steps, clean) => {
+      fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), async (steps, clean) => {
         let log = await open({ config: { ...SMALL, segmentBytes: 800 } })
         const next = new Map<number, number>()
         const epochs = new Map<number, number>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { temporaryFolder } from '../../../test/harness/processes.ts'
@@ -25,20 +25,23 @@ const states = fc
     values: texts.map((text): unknown => JSON.parse(text)),
   }))
 
-test('the steps give the text of JSON.stringify, wherever they end', () => {
+test('the steps give the text of JSON.stringify, wherever they end', async () => {
   const property = fc.property(states, (state) => {
     const withGaps = { first: undefined, ...state, last: undefined }
     expect(String(encode(withGaps))).toBe(JSON.stringify(withGaps))
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
-test('objects keep a missing or assigned prototype, wherever they lie', () => {
-  const property = fc.property(states, fc.infiniteStream(fc.nat(4)), (state, choices) => {
+test('objects keep a missing or assigned prototype, wherever they lie', async () => {
+  const endless = fc.iterator(fc.nat(4), { minLength: Infinity })
+  const property = fc.property(states, endless, (state, choices) => {
     const vary = (value: unknown): void => {
       if (typeof value !== 'object' || value === null) return
       Object.values(value).forEach(vary)
-      const prototype = [null, { inner: Object.create(null) as object }, [1]][choices.next().value]
+      const prototype = [null, { inner: Object.create(null) as object }, [1]][
+        choices.next().value as number
+      ]
       if (!Array.isArray(value) && prototype !== undefined) Object.setPrototypeOf(value, prototype)
     }
     state.values.push(JSON.parse('{"__proto__":{},"7":{}}'))
@@ -50,7 +53,7 @@ test('objects keep a missing or assigned prototype, wherever they lie', () => {
     while (!step.done) step = steps.next()
     expect([step.value, String(encode(copy))]).toEqual([null, String(bytes)])
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
 interface Lists {

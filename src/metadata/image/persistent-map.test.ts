@@ -13,8 +13,8 @@ const change = fc.record({
 })
 
 describe('PersistentMap', () => {
-  it('does what a Map does, and leaves older versions as they were', () => {
-    fc.assert(
+  it('does what a Map does, and leaves older versions as they were', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(change, { maxLength: 200 }), { maxLength: 6 }), (batches) => {
         const twin = new Map<string, number>()
         let map = PersistentMap.empty<string, number>()

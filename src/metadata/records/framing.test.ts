@@ -154,8 +154,8 @@ describe('record frames', () => {
     expect([6, 13, 16].some((key) => metadataRecords.has(key))).toBe(false)
   })
 
-  it.each(everyVersion)('%s version %i survives a round trip', (type, version) => {
-    fc.assert(
+  it.each(everyVersion)('%s version %i survives a round trip', async (type, version) => {
+    await fc.assert(
       fc.property(anyRecord(type, version), (record) => {
         expect(decodeRecord(encodeRecordAs(record, version))).toEqual(record)
       }),
@@ -165,8 +165,8 @@ describe('record frames', () => {
 
   it.each(everyVersion)(
     '%s version %i is refused if truncated or followed by more bytes',
-    (type, version) => {
-      fc.assert(
+    async (type, version) => {
+      await fc.assert(
         fc.property(anyRecord(type, version), (record) => {
           const whole = encodeRecordAs(record, version)
           for (let size = 0; size < whole.length; size++) {

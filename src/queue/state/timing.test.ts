@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Timing } from './machine.ts'
 import { dueTimeAfter, latestDueTime } from './timing.ts'
@@ -34,7 +34,7 @@ it.each([
   expect(times.join(' ')).toBe(expected)
 })
 
-it('latestDueTime finds the same missed due time as a linear search', () => {
+it('latestDueTime finds the same missed due time as a linear search', async () => {
   const timings = fc.constantFrom<Timing>(
     { cron: null, timeZone: null, everyMs: 7_200_000 },
     { cron: '0,1 9 * * MON-FRI', timeZone: 'UTC', everyMs: null },
@@ -46,5 +46,5 @@ it('latestDueTime finds the same missed due time as a linear search', () => {
     for (let ms = firstMs; ms <= nowMs; ms = dueTimeAfter(timing, ms) ?? NaN) latestMs = ms
     expect(latestDueTime(timing, firstMs, nowMs)).toBe(latestMs)
   })
-  fc.assert(property, { seed: 1, numRuns: 20 })
+  await fc.assert(property, { seed: 1, numRuns: 20 })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import {
   levelExitTimeMs,
@@ -24,8 +24,8 @@ const delays = fc.oneof(
 const heldUpMs = (level: number, enteredMs: number): number =>
   levelExitTimeMs(level, enteredMs, Infinity)
 
-it('a delayed job leaves the delay levels when it is due, after few moves', () => {
-  fc.assert(
+it('a delayed job leaves the delay levels when it is due, after few moves', async () => {
+  await fc.assert(
     fc.property(delays, (dueMs) => {
       let [nowMs, hops] = [0, 0]
       for (; nowMs < dueMs; hops += 1)
@@ -39,8 +39,8 @@ it('a delayed job leaves the delay levels when it is due, after few moves', () =
   )
 })
 
-it('a job in a delay level blocks a later one for no longer than the precision', () => {
-  fc.assert(
+it('a job in a delay level blocks a later one for no longer than the precision', async () => {
+  await fc.assert(
     fc.property(delays, (dueMs) => {
       let nowMs = 0
       while (nowMs < dueMs) nowMs = heldUpMs(delayLevelFor(dueMs - nowMs), nowMs)

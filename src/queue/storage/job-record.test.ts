@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { ProducedRecord } from '../../client/index.ts'
 import { buildBatch, readRecords } from '../../records/index.ts'
@@ -32,8 +32,8 @@ function withHeaders(headers: Record<string, string | null>) {
   })
 }
 
-it('a job and its failure survive the round trip through a record', () => {
-  fc.assert(
+it('a job and its failure survive the round trip through a record', async () => {
+  await fc.assert(
     fc.property(jobs, texts, fc.option(texts), (job, error, stack) => {
       const letter = stored(encodeJob(job, { error, stack }))
       expect(decodeJob(stored(encodeJob(job)), 't-0')).toEqual(job)
@@ -42,8 +42,8 @@ it('a job and its failure survive the round trip through a record', () => {
   )
 })
 
-it('batchBytesOf is never less than the size of the encoded batch', () => {
-  fc.assert(
+it('batchBytesOf is never less than the size of the encoded batch', async () => {
+  await fc.assert(
     fc.property(jobs, (job) => {
       expect(batchBytesOf(encodeJob(job))).toBeGreaterThanOrEqual(batchOf(encodeJob(job)).length)
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { FinalError, RetryError } from '../errors.ts'
 import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
@@ -50,7 +50,7 @@ it('delayMsOf reads the delay of a RetryError, and of no other error', () => {
   ])
 })
 
-it('describeFailure returns a bounded, non-empty text for any value', () => {
+it('describeFailure returns a bounded, non-empty text for any value', async () => {
   const circle = new Error('x'.repeat(100_000))
   circle.cause = circle
   const { proxy, revoke } = Proxy.revocable(() => {}, {})
@@ -66,7 +66,9 @@ it('describeFailure returns a bounded, non-empty text for any value', () => {
   for (const thrown of [many, circle, proxy, { cause: proxy }, trap, '', Symbol('odd')])
     check(thrown)
   const key = fc.constantFrom('name', 'message', 'cause', 'stack', 'toString')
-  fc.assert(fc.property(fc.anything({ key, withBigInt: true, withNullPrototype: true }), check))
+  await fc.assert(
+    fc.property(fc.anything({ key, withBigInt: true, withNullPrototype: true }), check),
+  )
 })
 
 it('isFinal recognizes a FinalError from another copy of the package', () => {

@@ -48,7 +48,9 @@ test.for([
   const errors: string[] = []
   const queue = await world.settle(
     JobQueue.open<number>(client, 'mails', {
-      report: ({ code, message }) => void (code !== 'UNAVAILABLE' && errors.push(message)),
+      report: ({ code, message }) => {
+        if (code !== 'UNAVAILABLE') errors.push(message)
+      },
     }),
   )
   for (const job of JOBS.slice(0, 20)) await world.settle(queue.add(job))

@@ -31,7 +31,9 @@ async function startWorker() {
   const seen = { outages: [] as string[], lastJob: 0 }
   const queue = await world.settle(
     JobQueue.open<number>(client, 'mails', {
-      report: ({ code, message }) => void (code === 'UNAVAILABLE' && seen.outages.push(message)),
+      report: ({ code, message }) => {
+        if (code === 'UNAVAILABLE') seen.outages.push(message)
+      },
     }),
   )
   queue.work(async ({ value }) => {

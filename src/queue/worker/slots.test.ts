@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ConcurrencySlots } from './slots.ts'
 
@@ -61,8 +61,8 @@ const scripts = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), fc.nat(), fc.nat(
 })
 const counts = fc.integer({ min: 1, max: 5 })
 
-it('Slots never reserves more than the concurrency, and starves no session', () => {
-  fc.assert(
+it('Slots never reserves more than the concurrency, and starves no session', async () => {
+  await fc.assert(
     fc.property(counts, counts, scripts, (total, sessionCount, script) => {
       const model = new Model(total, sessionCount)
       const { slots, sessions } = model

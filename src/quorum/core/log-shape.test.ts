@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import {
@@ -62,8 +62,8 @@ function commonLength(a: Twin, b: Twin): number {
 }
 
 describe("the core's view of the metadata log", () => {
-  it('knows where each epoch ends', () => {
-    fc.assert(
+  it('knows where each epoch ends', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(3), { maxLength: 20 }), fc.nat(30), (steps, asked) => {
         let epoch = 1
         const twin = steps.map((step) => (epoch += step))
@@ -74,8 +74,8 @@ describe("the core's view of the metadata log", () => {
     )
   })
 
-  it('makes any follower truncate to the common prefix in a few rounds', () => {
-    fc.assert(
+  it('makes any follower truncate to the common prefix in a few rounds', async () => {
+    await fc.assert(
       fc.property(twoLogs, ({ leader, follower }) => {
         const ours = shapeOf(leader)
         const common = commonLength(leader, follower)
@@ -99,8 +99,8 @@ describe("the core's view of the metadata log", () => {
     )
   })
 
-  it('gives the same result, or a snapshot, after the start of the log is deleted', () => {
-    fc.assert(
+  it('gives the same result, or a snapshot, after the start of the log is deleted', async () => {
+    await fc.assert(
       fc.property(twoLogs, fc.nat(20), ({ leader, follower }, cut) => {
         const whole = shapeOf(leader)
         const at = Math.min(cut, leader.length)

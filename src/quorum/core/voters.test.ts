@@ -14,8 +14,8 @@ function dumbMajorityEnd(ends: readonly number[]): number {
 }
 
 describe('majorityEnd', () => {
-  it('is the highest offset that more than half of the voters have reached', () => {
-    fc.assert(
+  it('is the highest offset that more than half of the voters have reached', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 7 }), (ends) => {
         expect(majorityEnd(ends)).toBe(dumbMajorityEnd(ends))
       }),

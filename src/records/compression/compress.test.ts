@@ -42,9 +42,9 @@ function rawSnappy(bytes: string): Buffer {
 }
 
 describe.each(codecs)('%s', (codec) => {
-  it('round-trips its input', () => {
+  it('round-trips its input', async () => {
     const sizes = fc.oneof(fc.nat(300), fc.constantFrom(0, 1, 32_768, 32_769, 65_536, 262_145))
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.boolean(), (size, isRandom) => {
         const bytes = isRandom ? new Prng(size).bytes(size) : Buffer.alloc(size, 'abcd, ')
         const back = decompress(codec, compress(codec, bytes), bytes.length)

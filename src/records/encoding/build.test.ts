@@ -67,8 +67,8 @@ function texts(value: unknown): string {
 }
 
 describe('building, checking, reading', () => {
-  it.each(codecs)('round-trips records: %s', (codec) => {
-    fc.assert(
+  it.each(codecs)('round-trips records: %s', async (codec) => {
+    await fc.assert(
       fc.property(records, (drafts) => {
         const batch = buildBatch(drafts, { codec })
         expect(verifyBatch(batch, 0, batch.length)).toBeNull()

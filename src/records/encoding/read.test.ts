@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { buildBatch } from './build.ts'
 import { readBatchHeader } from '../batch/header.ts'
@@ -20,8 +20,8 @@ function batchOf(timesMs: readonly number[], codec: 'uncompressed' | 'gzip' | 'z
 }
 
 describe('findRecord', () => {
-  it('agrees with a scan of all records', () => {
-    fc.assert(
+  it('agrees with a scan of all records', async () => {
+    await fc.assert(
       fc.property(batches, ({ timesMs, codec, timestampMin, offsetMin }) => {
         const batch = batchOf(timesMs, codec)
         const header = readBatchHeader(batch, 0)

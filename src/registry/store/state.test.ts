@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { DraftRecord } from '../../coordinators/runtime/index.ts'
 import { deleteSubject, deleteVersion, setMode } from '../decisions/deletion.ts'
@@ -115,8 +115,8 @@ function viewOf(log: readonly DraftRecord[]) {
   return { configs, modes, mark, versions, byId, subjects: new Set(state.subjects()) }
 }
 
-test('the fold equals that of the log compacted up to any offset', () => {
-  fc.assert(
+test('the fold equals that of the log compacted up to any offset', async () => {
+  await fc.assert(
     fc.property(changes, fc.nat(), (all, place) => {
       const log = logOf(all)
       for (const end of [place % (log.length + 1), log.length]) {
@@ -126,7 +126,7 @@ test('the fold equals that of the log compacted up to any offset', () => {
   )
 })
 
-test('no record is an error', () => {
+test('no record is an error', async () => {
   const keytype = fc.constantFrom(
     'SCHEMA',
     'CONFIG',
@@ -154,7 +154,7 @@ test('no record is an error', () => {
   const bytesOf = (json: fc.Arbitrary<unknown>) =>
     fc.oneof(json, any).map((it) => Buffer.from(JSON.stringify(it)))
   const records = fc.array(fc.record({ key: bytesOf(key), value: fc.option(bytesOf(value)) }))
-  fc.assert(
+  await fc.assert(
     fc.property(records, (log) => {
       const state = new RegistryState()
       for (const record of log) expect(() => state.apply(record)).not.toThrow()

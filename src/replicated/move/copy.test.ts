@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { LogRecord } from '../../machine/index.ts'
 import { copyLog } from './copy.ts'
@@ -29,7 +29,7 @@ test('a move names the first record of the copy that differs in any way, however
   const change = fc.oneof(...Object.entries(fields).map(([name, it]) => fc.record({ [name]: it })))
   const log = fc.array(fc.record(fields), { minLength: 1, maxLength: 6 })
   const size = fc.integer({ min: 1, max: 4 })
-  const property = fc.asyncProperty(
+  const property = fc.property(
     log,
     fc.nat(),
     change,

@@ -24,7 +24,7 @@ function target(partition: number, fetchOffset: number): PartitionFetchParams {
   }
 }
 
-test("the leader's fetch session has the follower's offsets, despite lost responses and evictions", () => {
+test("the leader's fetch session has the follower's offsets, despite lost responses and evictions", async () => {
   const rounds = fc.array(
     fc.record({
       wanted: fc.dictionary(fc.constantFrom('0', '1', '2', '3'), fc.nat(3)),
@@ -32,7 +32,7 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
     }),
     { maxLength: 30 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(rounds, (all) => {
       let leader = new FetchSessionCache(10)
       const fetcher = new FetchSessionHandler()

@@ -298,7 +298,7 @@ describe("the controller's response to an ISR proposal", () => {
   })
 })
 
-test('the high watermark never passes a member of the maximal ISR, and never falls', () => {
+test('the high watermark never passes a member of the maximal ISR, and never falls', async () => {
   type Event = { readonly node: number; readonly step: number; readonly kind: number }
   const events = fc.array(
     fc.record<Event>({
@@ -308,7 +308,7 @@ test('the high watermark never passes a member of the maximal ISR, and never fal
     }),
     { maxLength: 80 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(events, (all) => {
       const replicas = [1, 2, 3, 4]
       const state = leaderOf({ replicas, isr: [1, 2] }, 0, allActive, 2)

@@ -41,10 +41,10 @@ test('a malformed range is none', () => {
 test.each([
   ['ipv4', 4],
   ['ipv6', 16],
-] as const)("%s ranges hold what Node's BlockList holds", (family, size) => {
+] as const)("%s ranges hold what Node's BlockList holds", async (family, size) => {
   const bits = fc.integer({ min: 0, max: 8 * size })
   const networks = fc.uint8Array({ minLength: size, maxLength: size }).map((it) => Buffer.from(it))
-  fc.assert(
+  await fc.assert(
     fc.property(networks, bits, bits, (network, prefixBits, flipped) => {
       const address = Buffer.from(
         network.map((byte, index) =>

@@ -17,8 +17,8 @@ const step = fc.oneof(
   fc.record({ release: fc.nat() }),
 )
 
-test('the budget holds but for one large reservation, each pool grants in order, and all get their turn', () => {
-  fc.assert(
+test('the budget holds but for one large reservation, each pool grants in order, and all get their turn', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const budget = new MemoryBudget(BUDGET_BYTES)
       const reservations: Reservation[] = []

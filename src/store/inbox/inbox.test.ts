@@ -262,7 +262,10 @@ describe('an inbox', { tags: 'ci' }, () => {
   test(
     'gives a record that comes again the same ids, and each record its own',
     replicated(async (place) => {
-      const apply = (tx: Tx) => void [tx.send('mails', 'a'), tx.send('mails', 'b', { part: 'p' })]
+      const apply = (tx: Tx) => {
+        tx.send('mails', 'a')
+        tx.send('mails', 'b', { part: 'p' })
+      }
       const store = await openWith(place, 'ab', { ...SENDS_ONLY, inboxes: { in: apply } })
       expect(await seekOf(store)('in', { to: 1, partition: 0 })).toEqual([
         { partition: 0, offset: 1 },

@@ -74,7 +74,12 @@ onBothLogs((run) => {
       const receiver = new Receiver()
       const store = await open(receiver.options())
       const sendThen = (value: string, end: (tx: Tx) => unknown, options = {}) =>
-        answerOf(store.transact((tx) => void [tx.send('mails', value), end(tx)], options))
+        answerOf(
+          store.transact((tx) => {
+            tx.send('mails', value)
+            end(tx)
+          }, options),
+        )
       const once = { id: 'r1', request: null }
       await Promise.all([
         sendThen('a', (tx) => tx.refuse('no')),

@@ -41,7 +41,7 @@ async function sampleLines(): Promise<string[]> {
   for (const message of (await collectMessages()).values()) {
     const [first, last] = message.versions
     for (let version = first; version <= last; version++) {
-      const values = fc.sample(arbitraryMessage(message, version), {
+      const values = await fc.sample(arbitraryMessage(message, version), {
         numRuns: SAMPLES_PER_VERSION,
         seed: firstSeed + version,
       })

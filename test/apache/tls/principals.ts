@@ -51,7 +51,7 @@ function ourUser(name: Buffer, rules: string): string | null {
 }
 
 export async function comparePrincipals(): Promise<void> {
-  const names = fc.sample(anyName(), { numRuns: byDepth(300, 300, 1_000), seed: firstSeed })
+  const names = await fc.sample(anyName(), { numRuns: byDepth(300, 300, 1_000), seed: firstSeed })
   const cases = names.flatMap((name) => RULES.map((rules) => ({ name, rules })))
   const stdin = cases
     .map(({ name, rules }) => `${name.toString('hex')} ${Buffer.from(rules).toString('hex')}`)

@@ -52,9 +52,15 @@ export function externalProcessor(
     }
     await answer()
     return {
-      transform: async (tag) => void (await call(`transform ${tag}`)),
-      commit: async () => void (await call('commit')),
-      abort: async () => void (await call('abort')),
+      transform: async (tag) => {
+        await call(`transform ${tag}`)
+      },
+      commit: async () => {
+        await call('commit')
+      },
+      abort: async () => {
+        await call('abort')
+      },
       read: (count) => call(`read ${count}`),
       async close() {
         child.endStdin()

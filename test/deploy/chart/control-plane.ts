@@ -76,7 +76,7 @@ export class ControlPlane {
       'tls-private-key-file': keyFile,
       'token-auth-file': this.#write('tokens', `${this.#token},admin,1,system:masters\n`),
       'service-account-issuer': SERVER,
-      'service-account-key-file': this.#write('public.pem', publicKey.toString()),
+      'service-account-key-file': this.#write('public.pem', publicKey),
       'service-account-signing-key-file': keyFile,
     })
     await eventually('the API server', () => this.call('GET', '/readyz'), 240_000)

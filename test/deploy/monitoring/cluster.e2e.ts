@@ -129,9 +129,10 @@ test('monitoring: HighwaterDamagedLog fires', async () => {
   const segment = join(cluster.node(1).logDir, 'single-0', '00000000000000000000.log')
   writeFileSync(segment, readFileSync(segment, 'latin1').replace('precious', 'prec1ous'), 'latin1')
   const single = await client.state('single')
-  await fires('HighwaterDamagedLog', 'single-0', async () =>
-    Promise.allSettled([fetchValues(await client.node(1), single)]),
-  )
+  await fires('HighwaterDamagedLog', 'single-0', async () => {
+    const node = await client.node(1)
+    return Promise.allSettled([fetchValues(node, single)])
+  })
 })
 
 describe('without node 1', () => {

@@ -104,7 +104,9 @@ export class RealStage implements Stage {
   loadMachine(): Undo {
     const length = SPINNERS_PER_CPU * availableParallelism()
     const spinners = Array.from({ length }, () => new Child(process.execPath, ['-e', SPINNER]))
-    return async () => void (await Promise.all(spinners.map((spinner) => spinner.stop())))
+    return async () => {
+      await Promise.all(spinners.map((spinner) => spinner.stop()))
+    }
   }
 
   async killAll(): Promise<Undo> {

@@ -11,7 +11,9 @@ const FILES = ['jobs.mjs', 'server.mjs', 'ecosystem.config.cjs']
 for (const { version, tags } of nodeVersions()) {
   test(`pm2 reload fails no request and loses no job, on Node ${version}`, { tags }, async () => {
     const shop = await Shop.create(version, ['fastify', 'pm2'], FILES)
-    onTestFinished(async () => void (await shop.run('pm2 kill')))
+    onTestFinished(async () => {
+      await shop.run('pm2 kill')
+    })
     const pids = async (): Promise<string[]> => (await shop.run('pm2 pid shop')).trim().split('\n')
     await shop.run(recipeCommand('pm2 start'))
     const before = await pids()

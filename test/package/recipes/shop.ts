@@ -89,7 +89,9 @@ export class Shop {
   /** Starts a line of shell, which ends with the test. */
   start(command: string, env?: Env): Child {
     const child = new Child('bash', this.#argsOf(command), this.#optionsWith(env))
-    onTestFinished(async () => void (await child.stop()))
+    onTestFinished(async () => {
+      await child.stop()
+    })
     return child
   }
 

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { API, ObjectFlags, SignatureKind, SymbolFlags, TypeFlags } from 'typescript/unstable/sync'
-import type { Checker, Symbol as TypeSymbol, Type } from 'typescript/unstable/sync'
+import { API, ObjectFlags, SignatureKind, SymbolFlags, TypeFlags } from 'typescript/sync'
+import type { Checker, Symbol as TypeSymbol, Type } from 'typescript/sync'
 import { present } from '../../../src/base/index.ts'
 
 /** An index into {@link Description.shapes}. */
@@ -61,7 +61,7 @@ export async function describeEntryPoints(
   writeFileSync(config, JSON.stringify({ compilerOptions, files: entries.map((it) => it.types) }))
   const api = new API({ cwd: folder })
   try {
-    const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects()
+    const [project] = api.createSnapshot({ openProjects: [config] }).getProjects()
     const { program, checker } = present(project, 'The project is open')
     const shapes = new Shapes(checker, ownFolder)
     const description: Description = { values: {}, types: {}, shapes: shapes.all }

@@ -10,7 +10,7 @@ import type { Identity } from '../../harness/tls/pki.ts'
 
 const key = createPrivateKey(server.key)
 const encrypted = (type: 'pkcs8' | 'sec1', cipher: string): string =>
-  key.export({ format: 'pem', type, cipher, passphrase: 'canary' }).toString()
+  key.export({ format: 'pem', type, cipher, passphrase: 'canary' })
 const pemOf = ({ certificate }: Identity): string => new X509Certificate(certificate).toString()
 const INLINE = { 'ssl.keystore.key': server.key, 'ssl.keystore.certificate.chain': pemOf(server) }
 const FILE = { 'ssl.keystore.location': '/store' }

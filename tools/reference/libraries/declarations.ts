@@ -2,9 +2,9 @@
  * Reads the exports of an entry point. The compiler says which members a type has, and what a name
  * refers to. The text comes from the source, which keeps the aliases that the compiler would expand.
  */
-import * as ast from 'typescript/unstable/ast'
-import { SymbolFlags } from 'typescript/unstable/sync'
-import type { Checker, Project, Symbol as TypeSymbol } from 'typescript/unstable/sync'
+import * as ast from 'typescript/ast'
+import { SymbolFlags } from 'typescript/sync'
+import type { Checker, Project, Symbol as TypeSymbol } from 'typescript/sync'
 
 import { present } from '../../../src/base/index.ts'
 

@@ -3,7 +3,7 @@
  * JavaScript compiler, which TypeScript 7 no longer has, so this asks the new compiler directly.
  */
 import { join } from 'node:path'
-import { API } from 'typescript/unstable/sync'
+import { API } from 'typescript/sync'
 
 import manifest from '../../../package.json' with { type: 'json' }
 import { present } from '../../../src/base/index.ts'
@@ -53,7 +53,7 @@ export function libraryNamed(name: string): Library {
 export function readLibraries(config: string, entryPoints: readonly EntryPoint[]): Library[] {
   const api = new API({ cwd: ROOT })
   try {
-    const project = present(api.updateSnapshot({ openProjects: [config] }).getProjects()[0], config)
+    const project = present(api.createSnapshot({ openProjects: [config] }).getProjects()[0], config)
     const symbols = new Map(entryPoints.map((it) => [it.name, exportsOf(project, it.source)]))
     return entryPoints.map((entryPoint) => {
       const own = symbols.get(entryPoint.name) ?? []

@@ -1,5 +1,5 @@
 /** Avro's codec has a quick way for small integers and plain text. Simple models judge both ways. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { avroCodec } from './avro.ts'
 
@@ -51,9 +51,9 @@ const PIECES = [
 ]
 const text = fc.array(fc.constantFrom(...PIECES), { maxLength: 4 }).map((it) => it.join(''))
 
-it('strings are stored as their UTF-8, and a later record changes no earlier one', () => {
+it('strings are stored as their UTF-8, and a later record changes no earlier one', async () => {
   const codec = codecOf('string')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { minLength: 10 }), (texts) => {
       const stored = texts.map((it) => codec.encode(JSON.stringify(it), false))
       expect(stored.map((it) => Buffer.from(it))).toEqual(texts.map((it) => sized(Buffer.from(it))))
@@ -61,7 +61,7 @@ it('strings are stored as their UTF-8, and a later record changes no earlier one
   )
 })
 
-it('any bytes in the keys and values of a map are shown as JSON.stringify shows their text', () => {
+it('any bytes in the keys and values of a map are shown as JSON.stringify shows their text', async () => {
   const codec = codecOf({ type: 'map', values: { type: 'array', items: 'string' } })
   const bytes = fc.oneof(
     text.map((it) => Buffer.from(it)),
@@ -69,7 +69,7 @@ it('any bytes in the keys and values of a map are shown as JSON.stringify shows 
   )
   const block = (items: Buffer[]): Buffer =>
     Buffer.concat(items.length > 0 ? [varint(items.length), ...items, varint(0)] : [varint(0)])
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(bytes, fc.array(bytes))), (entries) => {
       const stored = block(
         entries.map(([key, items]) => Buffer.concat([sized(key), block(items.map(sized))])),

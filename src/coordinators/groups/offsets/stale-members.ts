@@ -39,7 +39,12 @@ export function checkAllPositions(groups: GroupCoordinator, groupId: string): Pr
     Array.from(partitions, ([partition, stored]) => ({ topic, partition, stored })),
   )
   const checking = check(groups, groupId, claims)
-  return checking && checking.then((isComplete) => void (isComplete || checkedFor.delete(offsets)))
+  return (
+    checking &&
+    checking.then((isComplete) => {
+      if (!isComplete) checkedFor.delete(offsets)
+    })
+  )
 }
 
 interface CommittedTopic {

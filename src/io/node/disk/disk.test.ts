@@ -40,9 +40,9 @@ describe('diskError()', () => {
 })
 
 describe('remaining()', () => {
-  it('drops the written bytes and empty buffers from the front', () => {
+  it('drops the written bytes and empty buffers from the front', async () => {
     const parts = fc.array(fc.uint8Array({ maxLength: 5 }), { maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(parts, fc.nat(), (buffers, drawn) => {
         const whole = Buffer.concat(buffers)
         const written = drawn % (whole.length + 1)

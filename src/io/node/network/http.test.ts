@@ -88,7 +88,7 @@ describe('open connections', () => {
       await once(socket, 'data', { signal: AbortSignal.timeout(1_000) })
       return socket
     }, 120_000)
-    await Promise.all([
+    const closings = [
       closed((await open()).resume(), ''),
       closed((await open('GET / HTTP/1.1\r\nA: ')).resume(), 'a'),
       closed((await open(`${GET}GET / HTTP/1.1\r\nA: `)).resume(), 'a'),
@@ -97,7 +97,8 @@ describe('open connections', () => {
         'a',
       ),
       closed(await open(GET.replace('/', '/flood')), '\r\n'),
-    ])
+    ]
+    await Promise.all(closings)
     expect(events.resume().closed).toBe(false)
   })
 

@@ -126,7 +126,7 @@ async function loadNodeModules(): Promise<void> {
   }
   await nextTurn()
   // Node loads its Fetch classes at their first use.
-  void new Response()
+  Response.error()
   await nextTurn()
 }
 

@@ -65,7 +65,9 @@ export class Calls<Theirs> implements Remote<Theirs> {
   #receive(message: Request | Response): void {
     if ('name' in message) {
       const run = (): unknown => (this.#ours() as Functions)[message.name]?.(...message.args)
-      return void (message.id === null ? run() : this.#respond(message.id, run))
+      if (message.id === null) run()
+      else void this.#respond(message.id, run)
+      return
     }
     const waiting = this.#waiting.get(message.id)
     this.#waiting.delete(message.id)

@@ -38,7 +38,9 @@ export function bearerServer(check: TokenCheck): ServerStep {
 export function bearerClient(tokens: TokenSource, extensions: readonly string[]): ClientMechanism {
   return {
     mechanism: 'OAUTHBEARER',
-    keepFresh: async () => void (await tokens.keepFresh?.()),
+    keepFresh: async () => {
+      await tokens.keepFresh?.()
+    },
     async logIn(send) {
       const fields = ['n,,', `auth=Bearer ${await tokens()}`, ...extensions, SEPARATOR]
       const reply = await send(Buffer.from(fields.join(SEPARATOR)))

@@ -139,5 +139,5 @@ function identityOf(key: KeyObject, certificates: readonly X509Certificate[]): I
     const issuers = certificates.filter((other) => certificate.checkIssued(other))
     for (const issuer of issuers) chain.set(issuer.toString(), issuer)
   }
-  return { key: key.export({ format: 'pem', type: 'pkcs8' }).toString(), chain: [...chain.keys()] }
+  return { key: key.export({ format: 'pem', type: 'pkcs8' }), chain: [...chain.keys()] }
 }
