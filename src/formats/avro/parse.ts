@@ -90,6 +90,7 @@ class Parser {
       if (!json.has(key)) throw refusal(scope, key, undefined, 'a type')
       return { kind, element: this.#type(json.get(key), scope), properties }
     }
+    // Apache Avro refuses `{"type": "Name"}` since 1.12.2. Older clients send it, and it is printed as the bare name.
     if (!['record', 'error', 'enum', 'fixed'].includes(kind)) return this.#byName(kind, scope)
     return this.#define(kind, json, scope)
   }

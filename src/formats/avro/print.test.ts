@@ -48,6 +48,12 @@ test('a referenced type stays a name, unless the text is resolved', () => {
   expect(avroFormat.render(schema, 'serialized')).toBeNull()
 })
 
+test('a name within an object is printed bare, as Apache Avro 1.12.2 needs it', () => {
+  const pair = (second: unknown): unknown =>
+    record('Pair', [field('a', enumeration('Color', ['RED'])), field('b', second)])
+  expect(JSON.parse(print(pair({ type: 'Color' })))).toEqual(pair('Color'))
+})
+
 test('normalizing sorts properties and aliases, with a valid logical type first', () => {
   const type = '{"type":"bytes","scale":2,"a":{"y":1,"x":2},"precision":4,"logicalType":"decimal"}'
   expect(print(withField(`"type":${type},"z":1,"b":2,"aliases":["y","x"]`), true)).toBe(

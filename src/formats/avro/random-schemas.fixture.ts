@@ -13,10 +13,11 @@ export const SYMBOLS = ['A', 'B', 'C', 'd', '_e']
 
 const INTS = '#0 #-0 #1 #-17 #2147483647 #-2147483648'.split(' ')
 const LONGS = [...INTS, '#2147483648', '#9007199254740993', '#9223372036854775807']
-// Java 17 prints a few doubles, such as 1e23, with more digits than Java 19 and we do.
 const DOUBLES =
   `#0.0 #-0.0 #1.0 #1.50 #0.1 #1e3 #1E+7 #9999999.0 #0.001 #0.00099 #-2.5e-10 #4.9e-324
-  #1.7976931348623157e308 #3.141592653589793238 #1e-999 #123456789.125 #0e0`.split(/\s+/)
+  #1.7976931348623157e308 #3.141592653589793238 #1e-999 #123456789.125 #0e0 #1e23 #2e23`.split(
+    /\s+/,
+  )
 const TEXTS = ['', 'plain', 'a "b" \\ / c', '\n\t\r\b\f', '\0\u001f\u007f', 'é€😀\u2028', '\\u001f']
 const KEYS = ['x', 'connect.name', '10', '2', '__proto__', 'Zebra', 'ä"', 'default', 'size']
 const LOGICAL_TYPES = ['decimal', 'uuid', 'date', 'timestamp-millis', 'duration', 'unknown']
@@ -108,8 +109,7 @@ export class Drafter {
     const full = this.#prng.pick([...this.#named.keys()])
     const isShort =
       full.slice(0, full.lastIndexOf('.') + 1) === `${space}.` && this.#prng.chance(0.5)
-    const name = isShort ? full.slice(space.length + 1) : full
-    return this.#prng.chance(0.1) ? { type: name } : name
+    return isShort ? full.slice(space.length + 1) : full
   }
 
   #value(type: Draft, depth = 5): Draft | undefined {

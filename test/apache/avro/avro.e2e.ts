@@ -111,7 +111,7 @@ function inOneSpelling(json: string): string {
 
 /** Runs one of the Java programs beside this file, which answers each question. */
 async function askApache<Reply>(program: string, questions: readonly object[]): Promise<Reply[]> {
-  const jars = await cachedFolder('avro-1.12.1', (folder) =>
+  const jars = await cachedFolder('avro-1.12.2', (folder) =>
     copyJars('avro/pom.xml', ['--strict-checksums'], folder),
   )
   const folder = temporaryFolder('avro')
