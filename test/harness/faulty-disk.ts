@@ -28,7 +28,7 @@ export class FaultyDisk {
   static async create(folder: string, options: { syncUs?: number } = {}): Promise<FaultyDisk> {
     const scratch = temporaryFolder('faulty-disk')
     const library = join(scratch, 'faulty-disk.so')
-    await runOk('gcc', ['-O2', '-shared', '-fPIC', '-o', library, source, '-ldl'])
+    await runOk('gcc', ['-std=c23', '-O2', '-shared', '-fPIC', '-o', library, source, '-ldl'])
     const orders = join(scratch, 'orders')
     const env = {
       LD_PRELOAD: library,

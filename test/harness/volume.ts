@@ -138,7 +138,7 @@ async function buildServer(): Promise<string> {
   const source = join(import.meta.dirname, 'volume.c')
   const folder = await folderOfRun('volume', (into) => {
     mkdirSync(into)
-    const flags = ['-O2', '-I', FUSE_HEADERS, '-lfuse3', '-lpthread']
+    const flags = ['-std=c23', '-O2', '-I', FUSE_HEADERS, '-lfuse3', '-lpthread']
     return runOk('gcc', [source, '-o', join(into, 'volume'), ...flags])
   })
   return join(folder, 'volume')
