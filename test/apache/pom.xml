@@ -7,15 +7,19 @@
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>highwater.test</groupId>
+  <parent>
+    <groupId>highwater.test</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>../harness</relativePath>
+  </parent>
   <artifactId>apache-kafka-jars</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <kafka.version>4.3.1</kafka.version>
-    <log4j.version>2.25.1</log4j.version>
+    <log4j.version>2.26.1</log4j.version>
   </properties>
 
   <dependencies>
@@ -53,7 +57,7 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- Brokers of the newest release, whose tools are not on Maven Central. The fixtures hold LocalTieredStorage. -->
+    <!-- Brokers and clients of the newest release. The fixtures hold LocalTieredStorage. -->
     <profile>
       <id>newest</id>
       <properties>
@@ -119,16 +123,4 @@
       </dependencies>
     </profile>
   </profiles>
-
-  <build>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.8.1</version>
-        </plugin>
-      </plugins>
-    </pluginManagement>
-  </build>
 </project>

@@ -8,9 +8,8 @@ import { Child, freePorts, projectRoot, run, runOk, temporaryFolder } from './pr
 import type { ChildOptions, Finished } from './processes.ts'
 import { cache, cachedFolder, exclusively, folderOfRun } from './shared-folders.ts'
 
-/** The release of the tools, and of the brokers unless a check asks for the newest. */
+/** The release whose feature levels a new Highwater cluster has: of the tools, and of the brokers unless a check asks for the newest. */
 export const kafkaVersion = '4.3.1'
-/** The newest release. Maven Central has its brokers, but not its tools. */
 export const newestVersion = '4.4.0'
 
 /** A release whose brokers the harness can run. */
@@ -40,6 +39,9 @@ const logging = join(projectRoot, 'test', 'apache', 'log4j2.properties')
 const QUICK_FLAGS = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData']
 /** What generates a load runs long: as Apache Kafka's own scripts start a JVM, with all its compilers. */
 const LOAD_FLAGS = ['-Xmx512m', '-XX:+UseG1GC']
+/** Apache Kafka's codecs and stores load native code and use `sun.misc.Unsafe`. Without these, Java warns of each on stderr. */
+const ACCESS_FLAGS = ['--enable-native-access=ALL-UNNAMED', '--sun-misc-unsafe-memory-access=allow']
+export const JAVAC_FLAGS = ['--release=25', '-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC']
 const BROKER_HEAP_MIB = 512
 /** For a broker's start or stop. */
 const PATIENCE_MS = 240_000
@@ -58,7 +60,8 @@ export function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promis
 /** Lets Maven copy the dependencies of a pom, whose path begins in test/apache. */
 export async function copyJars(pom: string, flags: string[], folder: string): Promise<void> {
   const file = join(projectRoot, 'test', 'apache', pom)
-  const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${folder}`]
+  // `validate` checks the versions of Java and Maven.
+  const copy = ['validate', 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`]
   // Two runs of Maven must not write to its local repository at once.
   await exclusively(join(cache, 'maven'), () =>
     runOk('mvn', ['-q', '-B', '-f', file, ...flags, ...copy], { timeoutMs: 600_000 }),
@@ -81,9 +84,8 @@ export async function archiveClasses(): Promise<void> {
 
 /** The folder with the classes of a source file. Java could run the source, but would compile it at each start. */
 export function compiled(source: string, jars: string): Promise<string> {
-  const flags = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none']
   return folderOfRun(basename(source), (folder) =>
-    runOk('javac', [...flags, '-cp', join(jars, '*'), '-d', folder, source]),
+    runOk('javac', [...JAVAC_FLAGS, '-cp', join(jars, '*'), '-d', folder, source]),
   )
 }
 
@@ -109,7 +111,7 @@ function javaArgs(
 ): string[] {
   const log = [`-Dlog4j2.configurationFile=${logging}`]
   const classPath = [join(jars, '*'), ...(classes === undefined ? [] : [classes])].join(delimiter)
-  return [...flags, ...log, '-cp', classPath, className, ...args]
+  return [...flags, ...ACCESS_FLAGS, ...log, '-cp', classPath, className, ...args]
 }
 
 function toolArgs(className: string, args: readonly string[], options: JavaOptions): string[] {

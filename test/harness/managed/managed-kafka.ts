@@ -1,10 +1,8 @@
 /** Apache Kafka with a policy for topics and settings, as managed services have one. */
 import { join } from 'node:path'
 
-import { ApacheNode, kafkaJars, newestVersion } from '../apache.ts'
+import { ApacheNode, compiled, kafkaJars, newestVersion } from '../apache.ts'
 import type { Settings } from '../broker.ts'
-import { runOk } from '../processes.ts'
-import { folderOfRun } from '../shared-folders.ts'
 
 /** The keys that may not be set, by a policy that allows `flush.messages`. */
 export const LENIENT_POLICY: readonly string[] = [
@@ -24,12 +22,8 @@ export async function startManagedKafka(
   forbiddenKeys = LENIENT_POLICY,
   settings: Settings = {},
 ): Promise<ApacheNode> {
-  const jars = join(await kafkaJars('newest'), '*')
   const source = join(import.meta.dirname, 'ManagedPolicy.java')
-  const flags = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', jars]
-  const classes = await folderOfRun('managed-policy', (folder) =>
-    runOk('javac', [...flags, '-d', folder, source]),
-  )
+  const classes = await compiled(source, await kafkaJars('newest'))
   const policy = {
     'create.topic.policy.class.name': 'ManagedPolicy',
     'alter.config.policy.class.name': 'ManagedPolicy',

@@ -132,7 +132,7 @@ const MISSING: readonly Missing[] = [
 ]
 
 const CLIENTS = [
-  ['Java', '4.3.1', '2.1'],
+  ['Java', '4.3.1 and 4.4.0', '2.1'],
   ['librdkafka', 'kcat as Debian packages it; confluent-kafka for Python 2.16', '1.8.2'],
   ['KafkaJS', '2.2', '1.15'],
   ['@platformatic/kafka', '2.15', ''],

@@ -2,9 +2,13 @@
 <!-- The jars of the manual's recipe for Java. There is nothing to build here. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>highwater.test</groupId>
+  <parent>
+    <groupId>highwater.test</groupId>
+    <artifactId>parent</artifactId>
+    <version>1</version>
+    <relativePath>../../../harness</relativePath>
+  </parent>
   <artifactId>testcontainers-jars</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
 
   <dependencies>
@@ -16,12 +20,12 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>4.3.1</version>
+      <version>4.4.0</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
