@@ -32,8 +32,7 @@ jobs:
         name: Install what the suites expect
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends \
-            default-jdk-headless iproute2 maven nftables procps python3-venv
+          apt-get install -y -q --no-install-recommends iproute2 nftables procps
       - &checkout
         uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -49,6 +48,28 @@ jobs:
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
+      - &languages
+        name: Install Java, Maven, Python and GCC, which are too old in Debian
+        run: |
+          conda=$RUNNER_TEMP/conda bin=$RUNNER_TEMP/bin maven=3.10.3
+          micromamba create -y -q -p "$conda" --override-channels -c conda-forge \
+            openjdk=25 maven "python=$(cat .python-version)" gxx_impl_linux-64=16
+          mkdir "$bin"
+          export JAVA_HOME="$conda/lib/jvm"
+          # conda-forge's Maven is too old as well, and only fetches the right one.
+          cd "$RUNNER_TEMP"
+          "$conda/bin/mvn" -q -B dependency:unpack -DoutputDirectory="$RUNNER_TEMP" \
+            -Dartifact="org.apache.maven:apache-maven:$maven:tar.gz:bin"
+          ln -s "$conda/bin/python3" "$RUNNER_TEMP/apache-maven-$maven/bin/mvn" "$bin"
+          # The compilers take Debian's headers and libraries.
+          libraries=/usr/lib/x86_64-linux-gnu
+          flags="--sysroot=/ -idirafter /usr/include/x86_64-linux-gnu -B$libraries -Wl,-rpath-link,$libraries"
+          for name in gcc g++; do
+            printf '#!/bin/sh\nexec %s %s "$@"\n' "$conda/bin/x86_64-conda-linux-gnu-$name" "$flags" > "$bin/$name"
+            chmod +x "$bin/$name"
+          done
+          echo "JAVA_HOME=$JAVA_HOME" >> "$GITHUB_ENV"
+          printf '%s\n' "$JAVA_HOME/bin" "$bin" >> "$GITHUB_PATH"
       - &owner
         name: Give the checkout to root, or git refuses to read it
         run: chown -R root:root .
@@ -96,6 +117,7 @@ jobs:
       - *checkout
       - *go
       - *micromamba
+      - *languages
       - *owner
       - run: npm ci
       - run: npm run test:long -- --shard ${{ matrix.shard }}
