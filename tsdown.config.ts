@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'tsdown'
 import type { Rolldown, UserConfig } from 'tsdown'
 import { THREAD_ENTRIES } from './src/base/package-files.ts'
@@ -65,21 +64,13 @@ const libraries: Rolldown.Plugin = {
   },
 }
 
-const es2024 = fileURLToPath(new URL('src/base/es2024.ts', import.meta.url))
-/** Node 20 lacks these. */
-const inject: Record<string, [string, string]> = {
-  'Map.groupBy': [es2024, 'groupBy'],
-  'Promise.withResolvers': [es2024, 'withResolvers'],
-}
-
 const common = {
   platform: 'node',
   plugins: [asciiOnly, builtinsOnDemand, importTracedFiles],
-  target: 'node20.19',
+  target: 'node26.0',
   // Only the server's build lists its libraries, so no other may bundle one that it lacks.
   deps: { onlyBundle: [] },
   inputOptions: {
-    transform: { inject },
     checks: { bundlerTimings: false },
     experimental: { attachDebugInfo: 'none' },
   },

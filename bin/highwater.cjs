@@ -13,14 +13,9 @@ function fail(message) {
   process.exit(1)
 }
 
-// The sources are TypeScript, which Node runs by itself since 22.18; what is built runs on an older one.
-const needed = isBuilt ? [20, 19] : [22, 18]
-const version = process.versions.node.split('.').map(Number)
-if (version[0] < needed[0] || (version[0] === needed[0] && version[1] < needed[1])) {
+if (parseInt(process.versions.node, 10) < 26) {
   fail(
-    'highwater needs Node.js ' +
-      needed.join('.') +
-      ' or later; this is ' +
+    'highwater needs Node.js 26 or later; this is ' +
       process.version +
       '. Get it from https://nodejs.org/ or your package manager.',
   )
@@ -32,14 +27,10 @@ if (!isBuilt && !fs.existsSync(source)) {
       '. It was installed from git without its scripts: allow them, or install a released version.',
   )
 }
-// Older versions of Node create the thread pool while they load the first ES module: see src/io/node/process/threads.ts.
-if (process.argv[2] === 'start' && process.env.UV_THREADPOOL_SIZE === undefined) {
-  process.env.UV_THREADPOOL_SIZE = '16'
-}
 try {
   require('module').enableCompileCache()
 } catch {
-  // Only speed is lost.
+  // Bun has no such cache. Only speed is lost.
 }
 import(require('url').pathToFileURL(isBuilt ? built : source).href).catch(function (error) {
   console.error(error)

@@ -25,7 +25,6 @@ child.on('exit', (code) => process.exit(code ?? 1))
 
 /** Node runs no TypeScript inside `node_modules`, so a project gets a copy of its own. */
 function serviceFolder() {
-  if (!process.features.typescript) refuse(`the ${name} needs Node.js 22.22, or 24.6 and later`)
   if (isWorkingCopy) return folder
   const copy = resolve(`${name}-example`)
   const packages = SERVICES.get(name) ?? []

@@ -12,6 +12,6 @@ test('private hooks are allowed only between the oldest and the newest Node that
 test.each(['bun', 'deno', 'electron'])(
   '%s gets no private hook, whichever Node it names',
   (name) => {
-    expect(allowsPrivateHooks({ node: NODES.oldest24, [name]: '1.5.0' })).toBe(false)
+    expect(allowsPrivateHooks({ node: NODES.oldest, [name]: '1.5.0' })).toBe(false)
   },
 )

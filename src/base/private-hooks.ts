@@ -10,7 +10,7 @@
 import type { Transform } from 'node:stream'
 
 /** The major versions between which test/package/hooks.e2e.ts has shown the hooks to be safe. */
-const TESTED_NODES = { first: 20, last: 26 }
+const TESTED_NODES = { first: 26, last: 26 }
 
 type Versions = Readonly<Record<string, string | undefined>>
 

@@ -1,4 +1,3 @@
-import { closeSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { exitCodes, reportFailure } from './failure.ts'
 import { stopForClosedPipe } from './stop-signal.ts'
@@ -9,12 +8,7 @@ import { stopForClosedPipe } from './stop-signal.ts'
  */
 export function endWithReader(): void {
   process.stdout.on('error', onError)
-  const terminals = [0, 1, 2].filter((fd) => isatty(fd))
-  if (terminals.includes(2)) process.stderr.on('error', () => {})
-  process.on('exit', () => {
-    // Node 20 dumps core when it cannot reset a terminal that has hung up. It skips a closed one.
-    for (const fd of terminals) if (!isatty(fd)) closeSync(fd)
-  })
+  if (isatty(2)) process.stderr.on('error', () => {})
 }
 
 /** Ignores errors on stdout and stderr. A node must keep serving when nobody reads its output. */

@@ -38,12 +38,10 @@ function keyOf(
 }
 
 const NUMBER = /-?\d[\d.eE+-]*/g
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
  * The digits of a numeric field of valid JSON. JavaScript's numbers would change
- * `12345678901234567890` and `1.0`, and JSON.parse of Node 20 does not give a reviver the source
- * text. So at worst this puts all numbers in quotes and parses the row again.
+ * `12345678901234567890` and `1.0`. A reviver is slow, so only an unusual row is parsed again.
  */
 function numberAsWritten(json: string, name: string): string {
   // Without escapes the name has one spelling. If that occurs once, it is the field.
@@ -53,8 +51,8 @@ function numberAsWritten(json: string, name: string): string {
     NUMBER.lastIndex = at + spelled.length
     return NUMBER.exec(json)?.[0] ?? ''
   }
-  const quoted = json.replace(STRING_OR_NUMBER, (token) =>
-    token[0] === '"' ? token : `"${token}"`,
+  const row: unknown = JSON.parse(json, (_, value: unknown, context?: { source?: string }) =>
+    typeof value === 'number' ? context?.source : value,
   )
-  return String(asObject(JSON.parse(quoted))[name])
+  return String(asObject(row)[name])
 }

@@ -296,7 +296,7 @@ export function decodeJsonState(bytes: Buffer): unknown {
 }
 
 /**
- * Highwater 0.3 has stored texts with more bytes than the limit, but fewer characters. Node 20 cannot
+ * Highwater 0.3 has stored texts with more bytes than the limit, but fewer characters. Bun cannot
  * decode these in one call.
  */
 function parse(bytes: Buffer): unknown {

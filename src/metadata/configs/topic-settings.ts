@@ -96,16 +96,10 @@ export function inheritedTopicValues(key: TopicConfigName, broker: BrokerSetting
 }
 
 function inheritedFrom(broker: BrokerSettings): Inherited {
-  const known = inheritedByBroker.get(broker)
-  if (known !== undefined) return known
-  const values = new Map(topicConfigNames.map((key) => [key, inheritedValue(key, broker)]))
-  const inherited = {
-    values,
-    settings: build(NO_OVERRIDES, values, broker),
-    overridden: new WeakMap(),
-  }
-  inheritedByBroker.set(broker, inherited)
-  return inherited
+  return inheritedByBroker.getOrInsertComputed(broker, () => {
+    const values = new Map(topicConfigNames.map((key) => [key, inheritedValue(key, broker)]))
+    return { values, settings: build(NO_OVERRIDES, values, broker), overridden: new WeakMap() }
+  })
 }
 
 function inheritedValue(key: TopicConfigName, broker: BrokerSettings): unknown {

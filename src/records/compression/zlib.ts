@@ -1,6 +1,5 @@
 /** gzip and zstd, both from Node's own zlib, which stops at a limit while it decompresses. */
 import type Zlib from 'node:zlib'
-import { RecordsError } from '../error.ts'
 import { damaged, tooLarge } from './damage.ts'
 import { KeptInflater } from './kept-inflater.ts'
 import { WINDOW_BYTES_MAX, zstdFrames } from './zstd-frames.ts'
@@ -25,7 +24,7 @@ export function compressGzip(bytes: Buffer, level?: number): Buffer {
 }
 
 export function compressZstd(bytes: Buffer, level?: number): Buffer {
-  const { constants, zstdCompressSync } = zstd()
+  const { constants, zstdCompressSync } = zlib()
   return zstdCompressSync(bytes, {
     pledgedSrcSize: bytes.length,
     params: { [constants.ZSTD_c_compressionLevel]: level ?? ZSTD_LEVEL_DEFAULT },
@@ -36,25 +35,12 @@ export function compressZstd(bytes: Buffer, level?: number): Buffer {
 export function compressOffLoop(codec: 'gzip' | 'zstd', bytes: Buffer): Promise<Buffer> {
   const { promisify } = process.getBuiltinModule('node:util')
   if (codec === 'gzip') return promisify(zlib().gzip)(bytes)
-  return promisify(zstd().zstdCompress)(bytes, { pledgedSrcSize: bytes.length })
+  return promisify(zlib().zstdCompress)(bytes, { pledgedSrcSize: bytes.length })
 }
 
 /** Loads the module at its first use: that takes milliseconds, and many programs never compress. */
 function zlib(): typeof Zlib {
   return process.getBuiltinModule('node:zlib')
-}
-
-/**
- * Returns Node's zlib module if it supports zstd.
- *
- * @throws RecordsError `CODEC_UNAVAILABLE` before Node 22.15
- */
-function zstd(): typeof Zlib {
-  if (typeof zlib().zstdCompressSync === 'function') return zlib()
-  throw new RecordsError(
-    'CODEC_UNAVAILABLE',
-    `Cannot use the codec zstd: found Node ${process.version}, it needs 22.15 or later`,
-  )
 }
 
 /** As in Java, consecutive gzip members form one stream, and zero padding may follow them. */
@@ -67,7 +53,7 @@ export function decompressGzip(bytes: Buffer, limitBytes: number): Buffer {
 
 /** Consecutive frames form one stream. */
 export function decompressZstd(bytes: Buffer, limitBytes: number): Buffer {
-  const { zstdDecompressSync: decode } = zstd()
+  const { zstdDecompressSync: decode } = zlib()
   const parts: Buffer[] = []
   let sizeBytes = 0
   for (const frame of zstdFrames(bytes)) {
@@ -81,8 +67,8 @@ export function decompressZstd(bytes: Buffer, limitBytes: number): Buffer {
 
 const keptGzip = new KeptInflater(() => [zlib().createGunzip(), zlib().constants.Z_FINISH])
 const keptZstd = new KeptInflater(() => [
-  zstd().createZstdDecompress(),
-  zstd().constants.ZSTD_e_end,
+  zlib().createZstdDecompress(),
+  zlib().constants.ZSTD_e_end,
 ])
 
 /** Decodes into kept memory, or returns null. */
@@ -92,7 +78,6 @@ export function tryGzip(bytes: Buffer, limitBytes: number): Buffer | null {
 
 /** Decodes a single frame into kept memory, or returns null. */
 export function tryZstd(bytes: Buffer, limitBytes: number): Buffer | null {
-  zstd()
   const frames = zstdFrames(bytes)
   const [frame] = frames
   if (frame === undefined || frames.length > 1 || frame.windowBytes > WINDOW_BYTES_MAX) return null

@@ -228,8 +228,8 @@ const FUSE = 0x65735546
 const FUSE_BLOCK_BYTES = 4096
 
 /**
- * The unit of `blocks` and `bavail`. This is `frsize`, which Node.js reports since 24.15. Older
- * versions fall back on `bsize`, except on FUSE, where `bsize` is the transfer size (often a
+ * The unit of `blocks` and `bavail`. This is `frsize`, which Node.js 26.0 does not report. There
+ * we fall back on `bsize`, except on FUSE, where `bsize` is the transfer size (often a
  * megabyte).
  */
 export function blockSize(figures: Pick<StatsFs, 'type' | 'bsize'> & Partial<StatsFs>): number {

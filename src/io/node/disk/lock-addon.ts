@@ -5,8 +5,6 @@
  * On Linux it is a lock of the open file description (fcntl's F_OFD_SETLK) on the whole file, which
  * conflicts with the POSIX locks that Java and SQLite take. On macOS it is flock, which conflicts
  * with them there. On Windows all use LockFileEx.
- *
- * Version 1.6.0 of the addon crashes Node 20 with a segmentation fault.
  */
 import { closeSync, openSync } from 'node:fs'
 import { loadPackage } from '../../../base/index.ts'

@@ -33,8 +33,9 @@ const held = new Set<Sqlite.DatabaseSync>()
  * @param isExclusive false takes a read lock, which conflicts only with an exclusive one
  */
 export function lockBySqlite(path: string, isExclusive = true): (() => void) | string {
-  const sqlite = loadSqlite()
-  if (sqlite === null) return `Node ${process.version} has no SQLite, unlike 22.13 or later`
+  // Node can be built without it, and `--no-experimental-sqlite` hides it.
+  const sqlite: typeof Sqlite | undefined = process.getBuiltinModule('node:sqlite')
+  if (sqlite === undefined) return 'this runtime has no node:sqlite'
   if (!isExclusive) return beginTransaction(sqlite, path, true)
   // This comes first, because SQLite refuses a second lock of this process without closing a file.
   const endTransaction = beginTransaction(sqlite, path)
@@ -80,19 +81,6 @@ function beginTransaction(sqlite: typeof Sqlite, path: string, readOnly = false)
   held.add(lock)
   return () => {
     if (held.delete(lock)) lock.close()
-  }
-}
-
-/** Returns null if this Node has no SQLite. */
-function loadSqlite(): typeof Sqlite | null {
-  // oxlint-disable-next-line unbound-method -- it is only put back
-  const { emitWarning } = process
-  // Node 22 warns on stderr that SQLite is experimental: of no use to somebody who starts a broker.
-  process.emitWarning = () => {}
-  try {
-    return process.getBuiltinModule('node:sqlite') ?? null
-  } finally {
-    process.emitWarning = emitWarning
   }
 }
 

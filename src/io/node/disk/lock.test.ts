@@ -27,7 +27,6 @@ const HOLDERS = {
   'a bundle': byModule('lockBySqlite', './lock-sqlite.ts'),
   'an earlier Highwater': [
     process.execPath,
-    '--no-warnings',
     '-e',
     `globalThis.database = new (require('node:sqlite').DatabaseSync)(process.argv[1])
     try {

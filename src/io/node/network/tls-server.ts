@@ -112,7 +112,7 @@ class Acceptor {
   }
 
   #finish(socket: TLSSocket): void {
-    // Node 20 and 22 report bad bytes that came with the handshake even on a destroyed socket.
+    // An error without a listener would end the process, and a refused socket gets no other.
     socket.on('error', () => {})
     const certificate = socket.getPeerX509Certificate()
     if (certificate) {

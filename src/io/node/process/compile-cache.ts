@@ -4,7 +4,7 @@
  */
 import type * as Module from 'node:module'
 
-/** Writes the cache now. Does nothing if it is up to date or off, or on Node 20, which has none. */
+/** Writes the cache now. Does nothing if it is up to date or off, or on Bun, which has none. */
 export function saveCompileCache(): void {
   const { flushCompileCache }: Partial<typeof Module> = process.getBuiltinModule('node:module')
   flushCompileCache?.()

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 const MODULE = JSON.stringify(join(import.meta.dirname, 'threads.ts'))
-const LAUNCHER = JSON.stringify(join(import.meta.dirname, '../../../../bin/highwater.cjs'))
 /** The first asynchronous file call creates the pool. */
 const PRINT_THREADS = `
   fs.stat('.', () => {})
@@ -11,13 +10,10 @@ const PRINT_THREADS = `
   process.exit()
 `
 
-test.skipIf(process.platform !== 'linux').each([
-  ['keepThreadsForOthers()', `require(${MODULE}).keepThreadsForOthers()`],
-  ['the launcher', `process.argv.push('highwater', 'start', '--help'); require(${LAUNCHER})`],
-])('%s gives a process threads for more than one disk', (_, setUp) => {
+test.runIf(process.platform === 'linux')('a process gets threads for more than one disk', () => {
   const threadsOf = (size: string | undefined): number => {
     const env = { ...process.env, UV_THREADPOOL_SIZE: size }
-    const args = ['--eval', `${setUp}; ${PRINT_THREADS}`]
+    const args = ['--eval', `require(${MODULE}).keepThreadsForOthers(); ${PRINT_THREADS}`]
     const { stdout } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
     return Number(stdout)
   }
