@@ -1,5 +1,5 @@
 /**
- * `node tools/on-node.ts VERSION SCRIPT [ARGUMENT...]` runs a script with another Node: `oldestForSources`, `newest` or an exact version.
+ * `node tools/on-node.ts VERSION SCRIPT [ARGUMENT...]` runs a script with another Node: `oldest`, `newest` or an exact version.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'

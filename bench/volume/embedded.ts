@@ -26,7 +26,7 @@ const LOCAL_TURN_MS = 20
  * The Node of conda-forge loads SQLite as a shared library, so Debian's build can take its place.
  */
 export async function installNodeWithFdatasync(): Promise<string[]> {
-  const node = await required(installFromCondaForge('node', ['nodejs=24.16.0']))
+  const node = await required(installFromCondaForge('node', ['nodejs=26.8.2']))
   const library = `/usr/lib/${machine()}-linux-gnu/libsqlite3.so.0`
   if (!existsSync(library) || !readFileSync(library).includes('fdatasync'))
     throw new Error(`Found no ${library} that calls fdatasync: install Debian's libsqlite3-0`)

@@ -1,7 +1,7 @@
 /** Installs the programs that a suite needs, through the package managers' ordinary clients. */
 import { join } from 'node:path'
 
-import { hasProgram, runOk } from './processes.ts'
+import { hasProgram, runOk, temporaryFolder } from './processes.ts'
 import { cache, cachedFolder, exclusively } from './shared-folders.ts'
 
 /** How to start a program, or why it cannot be had here. */
@@ -36,6 +36,28 @@ export async function installFromDebian(
     await runOk('apt-get', ['install', ...flags, ...packages], options)
   })
   return { command: [program] }
+}
+
+/**
+ * Installs a release of Debian into `root`, from the mirror that this machine uses.
+ *
+ * @param packages separated by commas
+ */
+export async function installDebian(
+  release: string,
+  packages: string,
+  root = join(temporaryFolder('debian'), 'root'),
+): Promise<string> {
+  await required(installFromDebian('mmdebstrap', ['mmdebstrap', 'debian-archive-keyring']))
+  const options = { timeoutMs: INSTALL_TIMEOUT_MS }
+  await exclusively(join(cache, 'apt'), () => runOk('apt-get', ['update', '-q'], options))
+  const targets = ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']
+  const [mirror] = (await runOk('apt-get', targets, options)).stdout.split('\n')
+  if (!mirror) throw new Error(`Cannot install Debian ${release}: apt has no mirror of Debian`)
+  const flags = ['--variant=apt', '--dpkgopt=force-unsafe-io', `--include=${packages}`]
+  // Its mounts end with the namespace, even if it is killed.
+  await runOk('unshare', ['--mount', 'mmdebstrap', ...flags, release, root, mirror], options)
+  return root
 }
 
 /** Installs packages of conda-forge, such as `etcd=3.6`, into a folder of their own. All their programs lie beside `program`. */

@@ -8,12 +8,8 @@ import { cachedFolder } from './shared-folders.ts'
 
 /** The versions that the tests are run on, raised by hand: a release of Node must not break a commit that was good. */
 export const NODES = {
-  /** The oldest that the package runs on. */
-  oldest: '20.19.0',
-  /** The oldest that runs the sources. */
-  oldestForSources: '22.18.0',
-  /** All other suites run on a later 24, that of `toolchain/`. */
-  oldest24: '24.0.0',
+  /** The oldest that `engines` in package.json allows. */
+  oldest: '26.0.0',
   newest: '26.15.1',
 } as const
 

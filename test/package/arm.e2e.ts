@@ -47,7 +47,7 @@ beforeAll(async () => {
 // compress them all. Only the node is emulated, because each start in the emulator takes seconds.
 test('ARMv8.0: a node reads and writes each codec', async () => {
   const [kcat = '', ...flags] = await required(installKcat())
-  const node = await InstalledNode.start(project.on(await emulated(NODES.oldest24)), 'data')
+  const node = await InstalledNode.start(project.on(await emulated(NODES.oldest)), 'data')
   try {
     await createTopics(node.bootstrap)
     const values = codecs.map((codec) => `${codec} ${FILLER}\n`)
@@ -66,10 +66,9 @@ test('ARMv8.0: a node reads and writes each codec', async () => {
   }
 })
 
-// Only Node 20 locks a directory with an addon.
 test('ARMv8.0: the addons for checksums and locks', async () => {
-  const old = project.on(await emulated(NODES.oldest))
-  const printed = await old.node('--eval', `(async () => {${LOG}})()`)
+  const arm = project.on(await emulated(NODES.oldest))
+  const printed = await arm.node('--eval', `(async () => {${LOG}})()`)
   expect(printed, 'the check value of CRC-32C').toBe('arm64 e3069283\n')
 })
 
@@ -92,8 +91,15 @@ async function createTopics(bootstrap: string): Promise<void> {
 }
 
 function installQemu(): Promise<Installed> {
-  const hasLibraries = existsSync(join(LIBRARIES, 'lib', 'libstdc++.so.6'))
-  const packages = ['qemu-user', 'libc6-arm64-cross', 'libstdc++6-arm64-cross']
+  const hasLibraries = ['libstdc++.so.6', 'libatomic.so.1'].every((name) =>
+    existsSync(join(LIBRARIES, 'lib', name)),
+  )
+  const packages = [
+    'qemu-user',
+    'libc6-arm64-cross',
+    'libstdc++6-arm64-cross',
+    'libatomic1-arm64-cross',
+  ]
   return installFromDebian(QEMU, packages, hasLibraries)
 }
 

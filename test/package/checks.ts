@@ -61,8 +61,6 @@ try: fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 except OSError: print('kept out', flush=True); sys.exit()
 print('held', flush=True); sys.stdin.read()`
 
-/** What our client says, which finds no zstd beside itself, and librdkafka, which the node answers. */
-const REFUSALS = /zstd: found Node v20\.[\d.]+, it needs 22\.15|Unsupported compression type/
 /** Enough for an emulated processor on a busy machine. */
 export const START_TIMEOUT_MS = 300_000
 
@@ -111,12 +109,8 @@ export class InstalledNode {
 /** librdkafka sends what compression does not make smaller as it is. */
 const FILLER = '.'.repeat(1000)
 
-/** Both clients write with every codec that this Node has; the one that it lacks is refused by its name. */
-export async function codecsWork(
-  project: Project,
-  hasZstd: boolean,
-  kcat?: readonly string[],
-): Promise<void> {
+/** Both clients write with every codec. */
+export async function codecsWork(project: Project, kcat?: readonly string[]): Promise<void> {
   const node = await InstalledNode.start(project, 'data-codecs')
   try {
     const at = ['--bootstrap', node.bootstrap]
@@ -130,12 +124,7 @@ export async function codecsWork(
       }
       for (const [client, produce] of Object.entries(clients)) {
         const value = `${client} ${codec} ${FILLER}`
-        const finished = await produce(`${value}\n`)
-        if (codec === 'zstd' && !hasZstd) {
-          expect(finished.stderr, `${client}: zstd is refused`).toMatch(REFUSALS)
-          continue
-        }
-        succeeded(finished)
+        succeeded(await produce(`${value}\n`))
         written.push(value)
       }
     }

@@ -11,7 +11,7 @@ import { projectRoot, runOk } from '../harness/processes.ts'
 export const CONFLUENT = '@confluentinc/kafka-javascript'
 const VERSION = '1.10.1'
 /** Brings node-gyp. */
-const NPM = '10.8.2'
+const NPM = '11.21.3'
 const ADDON = 'confluent-kafka-javascript.node'
 const timeoutMs = 3_600_000
 

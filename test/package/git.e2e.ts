@@ -5,19 +5,16 @@
  */
 import { beforeAll, test } from 'vitest'
 
-import { installNode, installNpm, NODES, pathWithNode, userPath } from '../harness/nodes.ts'
+import { NODES, pathWithNode } from '../harness/nodes.ts'
 import { projectRoot, runOk } from '../harness/processes.ts'
 import { codecsWork, libraryWorks } from './checks.ts'
 import { Project } from './project.ts'
-
-/** Comes with Node 20.19; the machine's own installs the tarball. */
-const OLD_NPM = '10.8.2'
 
 let installed: Project
 
 beforeAll(async () => {
   const { stdout } = await runOk('git', ['rev-parse', 'HEAD'])
-  const path = userPath(await installNpm(OLD_NPM), await installNode(NODES.oldest))
+  const path = await pathWithNode(NODES.oldest)
   installed = await Project.install(`git+file://${projectRoot}#${stdout.trim()}`, path)
 })
 
@@ -27,6 +24,6 @@ for (const version of Object.values(NODES)) {
   })
 
   test(`Node ${version}: a node from git and a client`, async () => {
-    await codecsWork(installed.on(await pathWithNode(version)), version !== NODES.oldest)
+    await codecsWork(installed.on(await pathWithNode(version)))
   })
 }

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { flagsFor } from '../../src/io/node/process/idle-memory.ts'
 import { byDepth } from '../harness/depth.ts'
 import { alertForStranger, checkLongBatches, CODECS, startOn } from '../harness/hooked-node.ts'
-import { installNode, installOtherRuntime, NODES, OTHER_RUNTIMES } from '../harness/nodes.ts'
+import { installNode, installOtherRuntime, OTHER_RUNTIMES } from '../harness/nodes.ts'
 import { runOk } from '../harness/processes.ts'
 import { VERSIONS } from './installed.ts'
 import { checkResets } from './resets.ts'
@@ -14,8 +14,8 @@ const RESETS = byDepth(200, 200, 10_000)
 const RESETS_ON_OTHER_NODES = byDepth(100, 100, 1_000)
 const NO_STRAY_BYTES = 'resets in mid-response send no byte to another connection or to a file'
 
-for (const { version, tags } of [{ version: process.versions.node, tags: [] }, ...VERSIONS]) {
-  describe(`Node ${version}`, { tags }, () => {
+for (const version of new Set([process.versions.node, ...VERSIONS])) {
+  describe(`Node ${version}`, () => {
     const program = async (): Promise<string> =>
       version === process.versions.node
         ? process.execPath
@@ -23,8 +23,7 @@ for (const { version, tags } of [{ version: process.versions.node, tags: [] }, .
 
     test('long and compressed batches pass, and a refused certificate gets an alert', async () => {
       const node = await startOn(await program())
-      const codecs = CODECS.filter((codec) => codec !== 'zstd' || version !== NODES.oldest)
-      await checkLongBatches(node, 'long', codecs)
+      await checkLongBatches(node, 'long', CODECS)
       expect(await alertForStranger(node, 'TLSv1.2')).toBe('unknown ca')
       expect(await alertForStranger(node, 'TLSv1.3')).toBe('unknown ca')
       expect(await node.process.stop()).toMatchObject({ code: 0 })

@@ -6,11 +6,7 @@ import { Project } from './project.ts'
 const JEST = 'jest@30.5.2'
 const SINON = 'sinon@22.1.0'
 
-/** Each version of Node, with the tags of its tests. */
-export const VERSIONS = Object.values(NODES).map((version) => ({
-  version,
-  tags: version === NODES.oldest || version === NODES.newest ? [] : ['long'],
-}))
+export const VERSIONS: readonly string[] = Object.values(NODES)
 
 /** The tarball alone, so that no other package can hide a missing dependency. The oldest Node installs it. */
 export async function bareProject(): Promise<Project> {

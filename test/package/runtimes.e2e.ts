@@ -35,7 +35,7 @@ for (const runtime of OTHER_RUNTIMES) {
     test('the smoke test', () => smokeTestPasses(project, runtime))
     test('the library', () => libraryWorks(project))
     test('a node and clients with each codec', async () => {
-      await codecsWork(project, true, await required(installKcat()))
+      await codecsWork(project, await required(installKcat()))
     })
     test('a log dir has one user', () => locksWork(project))
     test('patterns of transactional ids, and the console', () => extrasWork(project))

@@ -1,5 +1,5 @@
-/** A checkout on other versions of Node: each test runs some of our other tests there, in a vitest of its own. */
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
+/** A checkout on the oldest Node: each test runs some of our other tests there, in a vitest of its own. */
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
@@ -18,44 +18,26 @@ const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
 /** The test's own timeout comes first. */
 const RUN_TIMEOUT_MS = 3_600_000
 
-// Only a long run would meet the syntax error.
-test(`the rooms that run on Node ${NODES.oldestForSources} have no 'using', which it cannot parse`, () => {
-  const patterns = [...NEAR_NODE, ...OTHER_ROOMS].map((room) => `${room}**/*.ts`)
-  const files = globSync(patterns, { cwd: projectRoot })
-  const hasUsing = (file: string): boolean =>
-    /^\s*(await )?using \w+ =/m.test(readFileSync(join(projectRoot, file), 'utf8'))
-  expect(files.length).toBeGreaterThan(0)
-  expect(files.filter(hasUsing)).toEqual([])
-})
+describe(`the sources on Node ${NODES.oldest}`, () => {
+  const unitsPass = (paths: readonly string[]): Promise<void> => pass('quick', paths)
+  const clientsPass = (file: string, ...flags: readonly string[]): Promise<void> =>
+    pass(depth, [`test/clients/${file}.e2e.ts`], flags)
 
-for (const version of [NODES.oldestForSources, NODES.newest]) {
-  describe(`the sources on Node ${version}`, () => {
-    const isOldest = version === NODES.oldestForSources
-    const unitsPass = (paths: readonly string[]): Promise<void> => pass(version, 'quick', paths)
-    const clientsPass = (file: string, ...flags: readonly string[]): Promise<void> =>
-      pass(version, depth, [`test/clients/${file}.e2e.ts`], flags)
+  test('the unit tests of io and compression', { tags: 'long' }, () => unitsPass(NEAR_NODE))
+  test('the unit tests of other rooms', { tags: 'long' }, () => unitsPass(OTHER_ROOMS))
+  test('kcat', () => clientsPass('kcat'))
+  test('kafkajs', { tags: 'long' }, () => clientsPass('kafkajs/kafkajs'))
+  test('@platformatic/kafka', { tags: 'long' }, () => clientsPass('platformatic/platformatic'))
+  test('groups while nodes are killed', { tags: 'long' }, () => clientsPass('groups/failover'))
 
-    const tags = isOldest ? [] : ['long']
-    test('the unit tests of io and compression', { tags: 'long' }, () => unitsPass(NEAR_NODE))
-    test('the unit tests of other rooms', { tags: 'long' }, () => unitsPass(OTHER_ROOMS))
-    test('kcat', { tags }, () => clientsPass('kcat'))
-    test('kafkajs', { tags: 'long' }, () => clientsPass('kafkajs/kafkajs'))
-
-    test('clients read what others have written', { tags: 'long' }, async () => {
-      const client = isOldest ? '(kcat|kafkajs)' : '(kcat|kafkajs|@platformatic/kafka)'
-      await clientsPass('corpora', '-t', `written by ${client}[ >]+${client}: read`)
-    })
-
-    // @platformatic/kafka needs Node 22.22.
-    if (isOldest) return
-    test('@platformatic/kafka', { tags: 'long' }, () => clientsPass('platformatic/platformatic'))
-    test('groups while nodes are killed', { tags: 'long' }, () => clientsPass('groups/failover'))
+  test('clients read what others have written', { tags: 'long' }, async () => {
+    const client = '(kcat|kafkajs|@platformatic/kafka)'
+    await clientsPass('corpora', '-t', `written by ${client}[ >]+${client}: read`)
   })
-}
+})
 
 /** Fails unless the tests under `paths` pass, and at least one has run. */
 async function pass(
-  version: string,
   TEST_DEPTH: Depth,
   paths: readonly string[],
   flags: readonly string[] = [],
@@ -63,7 +45,7 @@ async function pass(
   // Vitest ignores a path that matches nothing, as long as another one does.
   expect(paths.filter((path) => !existsSync(join(projectRoot, path)))).toEqual([])
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1', '--no-cache']
-  const PATH = await pathWithNode(version)
+  const PATH = await pathWithNode(NODES.oldest)
   const { code, stdout, stderr } = await run('node', [...vitest, ...paths, ...flags], {
     env: { PATH, NO_COLOR: '1', TEST_DEPTH, TEST_FROM_SOURCES: '1' },
     timeoutMs: RUN_TIMEOUT_MS,

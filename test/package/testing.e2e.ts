@@ -9,9 +9,6 @@ import { buildConfluent, CONFLUENT } from './confluent.ts'
 import { projectWithRunners, VERSIONS } from './installed.ts'
 import type { Project } from './project.ts'
 
-/** Vitest and @platformatic/kafka need later releases than the oldest that Highwater supports. */
-const NODES_FOR_ALL_CLIENTS = new Set([process.versions.node, '22.24.0', '24.21.0'])
-
 interface Runner {
   readonly module: string
   readonly extension: 'mjs' | 'cjs'
@@ -77,27 +74,24 @@ test("highwater/testing: jest's fake timers, the web console and the schema regi
 
 test('highwater/testing: the example suites', () => examplesPass(installed))
 
-for (const { version, tags } of VERSIONS) {
-  test(`highwater/testing: Node ${version}, node:test, kafkajs`, { tags }, async () => {
+for (const version of VERSIONS) {
+  test(`highwater/testing: Node ${version}, node:test, kafkajs`, async () => {
     await passes(installed.on(await pathWithNode(version)), NODE_TEST, readmeExample())
   })
 }
 
-for (const version of NODES_FOR_ALL_CLIENTS) {
-  for (const [client, adapt] of Object.entries(CLIENTS)) {
-    const tags = version === process.versions.node && client === 'kafkajs' ? [] : ['long']
-    for (const [name, runner] of Object.entries(RUNNERS)) {
-      test(`highwater/testing: Node ${version}, ${name}, ${client}`, { tags }, async () => {
-        if (client === CONFLUENT) await linkConfluent(installed, version)
-        await passes(installed.on(await pathWithNode(version)), runner, adapt(readmeExample()))
-      })
-    }
+for (const [client, adapt] of Object.entries(CLIENTS)) {
+  const tags = client === 'kafkajs' ? [] : ['long']
+  for (const [name, runner] of Object.entries(RUNNERS)) {
+    test(`highwater/testing: ${name}, ${client}`, { tags }, async () => {
+      if (client === CONFLUENT) await linkConfluent(installed)
+      await passes(installed, runner, adapt(readmeExample()))
+    })
   }
 }
 
-/** The addons for all versions of Node lie in one package. */
-async function linkConfluent(project: Project, version: string): Promise<void> {
-  const built = await buildConfluent(version)
+async function linkConfluent(project: Project): Promise<void> {
+  const built = await buildConfluent(process.versions.node)
   const link = join(project.folder, 'node_modules', CONFLUENT)
   mkdirSync(dirname(link), { recursive: true })
   if (!existsSync(link)) symlinkSync(built, link)

@@ -11,9 +11,14 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-import { INSTALL_TIMEOUT_MS, installFromDebian, required } from '../../harness/install.ts'
+import {
+  INSTALL_TIMEOUT_MS,
+  installDebian,
+  installFromDebian,
+  required,
+} from '../../harness/install.ts'
 import { projectRoot, runOk, temporaryFolder } from '../../harness/processes.ts'
-import { cache, cachedFolder, exclusively } from '../../harness/shared-folders.ts'
+import { cachedFolder } from '../../harness/shared-folders.ts'
 import { pack } from '../../package/project.ts'
 import { copyWorkingTree } from '../../package/working-tree.ts'
 import { addNpm, npmSetting } from '../image/build.ts'
@@ -30,6 +35,8 @@ const PACKAGES = [
   'docker.io,docker-cli,docker-buildx,docker-compose,iptables',
   'containerd,containernetworking-plugins,iproute2',
   'kcat,netcat-openbsd,curl',
+  // Node loads it.
+  'libatomic1',
 ].join()
 
 const FILES = {
@@ -65,7 +72,6 @@ export async function prepareDisks(
   root = join(temporaryFolder('disk'), 'root.img'),
 ): Promise<Disks> {
   await required(installFromDebian('qemu-system-x86_64', ['qemu-system-x86']))
-  await required(installFromDebian('mmdebstrap', ['mmdebstrap', 'debian-archive-keyring']))
   await required(installFromDebian('mkfs.ext4', ['e2fsprogs']))
   const system = await debianSystem()
   if (!existsSync(root)) await runLong('cp', ['--sparse=always', join(system, 'disk.img'), root])
@@ -80,7 +86,7 @@ export async function prepareDisks(
 /** Debian with systemd and Docker: a cached folder with `disk.img`, `vmlinuz` and `initrd.img`. */
 function debianSystem(): Promise<string> {
   return cachedFolder(`guest-${hashOf(JSON.stringify([PACKAGES, FILES]))}`, async (folder) => {
-    const root = await bootstrap('trixie', PACKAGES)
+    const root = await installDebian('trixie', PACKAGES)
     for (const [path, text] of Object.entries(FILES)) write(join(root, path), text)
     await runLong('chroot', [root, 'systemctl', 'enable', 'shell.service'])
     mkdirSync(join(root, INPUT))
@@ -93,7 +99,7 @@ function debianSystem(): Promise<string> {
 }
 
 /**
- * What stands in for `node:24-bookworm-slim`: a cached folder with `base.tar`. Beside Debian 12, Node
+ * What stands in for `node:26-bookworm-slim`: a cached folder with `base.tar`. Beside Debian 12, Node
  * and npm, it has what the build would download: nc, and the project's packages in npm's cache.
  */
 function baseImage(): Promise<string> {
@@ -101,14 +107,14 @@ function baseImage(): Promise<string> {
     readFileSync(join(projectRoot, it, 'package-lock.json'), 'utf8'),
   )
   return cachedFolder(`guest-base-${hashOf(process.version + locks.join())}`, async (folder) => {
-    const root = await bootstrap('bookworm', 'netcat-openbsd')
+    const root = await installDebian('bookworm', 'libatomic1,netcat-openbsd')
     cpSync(process.execPath, join(root, 'usr/local/bin/node'))
     await addNpm(root)
     const project = temporaryFolder('project')
     for (const name of ['package.json', 'package-lock.json', AWS_SDK]) {
       cpSync(join(projectRoot, name), join(project, name), { recursive: true })
     }
-    const flags = ['--ignore-scripts', '--workspaces=false', '--no-audit']
+    const flags = ['--ignore-scripts', '--no-audit']
     for (const path of NPM_PROJECTS) {
       await runLong(
         'npm',
@@ -130,19 +136,6 @@ export async function addCheckout(folder: string): Promise<void> {
   await runLong('npm', [...install, '--prefer-offline', await pack()])
   cpSync(process.execPath, join(folder, 'node'))
   cpSync(join(await baseImage(), 'base.tar'), join(folder, 'base.tar'))
-}
-
-/** Installs a release of Debian into a temporary folder, from the mirror that this machine uses. */
-async function bootstrap(release: string, packages: string): Promise<string> {
-  await exclusively(join(cache, 'apt'), () => runLong('apt-get', ['update', '-q']))
-  const targets = ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']
-  const [mirror] = (await runLong('apt-get', targets)).split('\n')
-  if (!mirror) throw new Error('Cannot install a guest: apt has no mirror of Debian')
-  const root = join(temporaryFolder('debian'), 'root')
-  const flags = ['--variant=apt', '--dpkgopt=force-unsafe-io', `--include=${packages}`]
-  // Its mounts end with the namespace, even if it is killed.
-  await runLong('unshare', ['--mount', 'mmdebstrap', ...flags, release, root, mirror])
-  return root
 }
 
 /** Returns why this machine cannot run the guest, or null. */

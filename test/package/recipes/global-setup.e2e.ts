@@ -7,20 +7,14 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-import { NODES } from '../../harness/nodes.ts'
 import { once } from '../../harness/once.ts'
-import { projectWithRunners } from '../installed.ts'
+import { projectWithRunners, VERSIONS } from '../installed.ts'
 import { PATIENCE_MS, Shop } from './shop.ts'
 
 const JEST = 'jest --globalSetup ./jest-setup.cjs --globalTeardown ./jest-teardown.cjs'
 const RUNNERS = [
-  // Vitest needs a later Node than our oldest.
-  { name: 'Vitest', command: 'vitest run', versions: [NODES.oldestForSources, NODES.newest] },
-  {
-    name: 'Jest',
-    command: `${JEST} --cacheDirectory=.jest`,
-    versions: [NODES.oldest, NODES.newest],
-  },
+  { name: 'Vitest', command: 'vitest run' },
+  { name: 'Jest', command: `${JEST} --cacheDirectory=.jest` },
 ]
 
 const VITEST_CONFIG = "export default { test: { globals: true, globalSetup: 'vitest-setup.mjs' } }"
@@ -35,8 +29,8 @@ test('a job runs', async () => {
 
 const project = once(projectWithRunners)
 
-for (const { name, command, versions } of RUNNERS) {
-  test.each(versions)(`the global setup of ${name} runs a node, on Node %s`, async (version) => {
+for (const { name, command } of RUNNERS) {
+  test.each(VERSIONS)(`the global setup of ${name} runs a node, on Node %s`, async (version) => {
     const shop = await Shop.in((await project()).folder, version)
     for (const file of ['vitest-setup.mjs', 'jest-setup.cjs', 'jest-teardown.cjs']) shop.save(file)
     shop.save('vitest.config.mjs', VITEST_CONFIG)

@@ -7,7 +7,7 @@ import { THREAD_ENTRIES } from '../../../src/base/package-files.ts'
 import { LAZY_PACKAGES } from '../../../src/base/packages.ts'
 import type { Shop } from './shop.ts'
 
-/** The AWS SDK is not installed, and every start of a node needs the lock's addon on Node 20. */
+/** The AWS SDK is not installed, and of the lock's package only the addon is loaded. */
 const PACKAGES = LAZY_PACKAGES.filter((it) => !/^@aws-sdk|^fs-native/.test(it))
 
 /** It loads each package and each thread's entry, and then uses the console and the registry of a node. */

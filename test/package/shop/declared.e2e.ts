@@ -101,11 +101,10 @@ async function startShop({ users }: Cluster, password: string) {
   })
   writeFileSync(join(folder, 'shop/package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'password'), password)
-  const shop = new Child(
-    process.execPath,
-    ['--disable-warning=ExperimentalWarning', 'shop/main.ts'],
-    { cwd: folder, env: { PORT: '0', BROKERS: users, PASSWORD_FILE: 'password' } },
-  )
+  const shop = new Child(process.execPath, ['shop/main.ts'], {
+    cwd: folder,
+    env: { PORT: '0', BROKERS: users, PASSWORD_FILE: 'password' },
+  })
   onTestFinished(() => shop.kill('SIGKILL'))
   const address = /(?<=Server listening at )[^"]+(?=")/
   await shop.waitForOutput(address, PATIENCE_MS)

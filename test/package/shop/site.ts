@@ -50,7 +50,7 @@ export class Site extends Deployment {
   }
 
   spawnShop(release: string): Child {
-    return this.spawn(release, ['--disable-warning=ExperimentalWarning', `${release}/main.ts`], {
+    return this.spawn(release, [`${release}/main.ts`], {
       HOST: '127.0.0.1',
       PORT: '0',
       DATA_DIR: 'data-shop',
