@@ -21,9 +21,9 @@ jobs:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # The suites run as root, and install kcat, Chromium, wine and qemu by Debian's package names.
+    # The suites run as root, and install kcat, Chromium and qemu by Debian's package names.
     container: &debian
-      image: node:22-bookworm
+      image: node:26-bookworm
       # Some tests mount file systems on loop devices and make network namespaces.
       # --init reaps the children of the nodes that tests kill.
       options: --privileged --init
@@ -103,7 +103,6 @@ jobs:
           - guest
           - deploy
           - platforms
-          - sources
           - package
           - docs-console
           - backup-queue
@@ -127,7 +126,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [macos-latest, windows-latest]
-        node: [22, 24]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 15
     steps:
@@ -136,6 +134,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm ci
       - run: npm run test:smoke

@@ -8,7 +8,7 @@ on:
 permissions: {}
 
 env:
-  NODE_VERSION: 24.21.0
+  NODE_VERSION: 26.15.1
   HELM_VERSION: v4.2.0
 
 jobs:

@@ -2,7 +2,7 @@
 # docs/operations/deploy.md describes the image.
 
 # Debian with Node.js and npm, or another base that has those, bash and nc.
-ARG BASE=docker.io/library/node:24-bookworm-slim
+ARG BASE=docker.io/library/node:26-bookworm-slim
 
 FROM ${BASE} AS build
 # For a mirror of npm's registry: --build-arg NPM_CONFIG_REGISTRY
@@ -12,7 +12,7 @@ COPY deploy/image/aws-sdk /aws-sdk
 RUN npm ci --ignore-scripts --no-audit --prefix /aws-sdk
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
-RUN npm ci --ignore-scripts --workspaces=false
+RUN npm ci --ignore-scripts
 COPY . .
 # Only the command and the console are built. The optional dependencies stay: they are the native codecs.
 # The manual comes along, with all that it links to, because messages point there.
@@ -20,7 +20,7 @@ COPY . .
 RUN node_modules/.bin/tsdown --filter server --no-dts \
  && node tools/bundle-console.ts dist/console/page \
  && node tools/list-libraries.ts \
- && npm prune --ignore-scripts --workspaces=false --omit=dev \
+ && npm prune --ignore-scripts --omit=dev \
  && rm -rf node_modules/typescript node_modules/@typescript \
  && mkdir /highwater \
  && mv package.json LICENSE bin dist node_modules /highwater \
