@@ -22,7 +22,7 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     'producing and consuming',
     '`acks` 0, 1 and all; idempotent producers; fetch sessions; reading from a follower in the same rack. A batch has [a few more limits](limits.md#record-batches).',
   ],
-  ['compression', 'gzip, snappy, lz4, and zstd from Node 22.15 on'],
+  ['compression', 'gzip, snappy, lz4 and zstd'],
   ['consumer groups, `group.protocol=classic`', 'with static members and cooperative rebalancing'],
   [
     '[consumer groups](../guides/consumer-groups.md), `group.protocol=consumer`',
