@@ -17,7 +17,7 @@ import type { Table } from '../lib/table.ts'
 import { verifyEnds } from '../lib/verify.ts'
 
 const RECORDS_PER_MS = 125
-const PEER_LIBRARIES = ['avsc@5.7.9', 'protobufjs@7.6.6']
+const PEER_LIBRARIES = ['avsc@5.7.9', 'protobufjs@8.8.1']
 const FUNCTIONS = `set -o pipefail
 highwater() { "$NODE" "$CHECKOUT/bin/highwater.cjs" "$@" -b $BROKER; }
 codec() { "$NODE" "$CHECKOUT/bench/commands/codec-program.ts" "$@" "$MODULES"; }`

@@ -12,7 +12,7 @@ import type { LIBRARIES } from './libraries.ts'
 import type { Commands } from './program.ts'
 
 export const PEER_SERVERS = [POSTGRES, 'redis-server=8.8.0']
-export const PEER_LIBRARIES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0']
+export const PEER_LIBRARIES = ['bullmq@6.9.14', 'ioredis@6.2.0', 'pg-boss@12.45.0']
 
 const START_MS_MAX = 60_000
 

@@ -21,7 +21,7 @@ export const installKcat = once(() => installFromDebian('kcat', ['kcat']))
 
 /** Resolves with the folder `.bin` beside the package. */
 export const installKafkajsRegistry = once(() =>
-  installFromNpm(['@kafkajs/confluent-schema-registry@3.9.0']),
+  installFromNpm(['@kafkajs/confluent-schema-registry@4.1.0']),
 )
 
 export const installConfluentKafka = once(() => installPython('confluent-kafka'))

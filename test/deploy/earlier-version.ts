@@ -26,7 +26,7 @@ const NODES = 3
 
 /** The package bundles these, so they are development dependencies. Its sources need them to run. */
 const BUNDLED =
-  /^(@bufbuild\/protobuf|ajv|ajv-draft-04|avsc|jsonc-parser|lossless-json|protobufjs)$/
+  /^(@bufbuild\/protobuf|@hono\/node-server|ajv|ajv-draft-04|avsc|hono|jsonc-parser|lossless-json|protobufjs)$/
 
 /** Installs its sources, with the dependencies of its own lock file. The command is Node's argument. */
 export async function installCommit(commit: string): Promise<Installed> {

@@ -89,7 +89,7 @@ export async function freshClone(): Promise<Place> {
 
 /** An empty folder, on a machine that has pnpm and Yarn. */
 async function emptyFolder(): Promise<Place> {
-  const tools = await Project.install('pnpm@10.18.0', PATH, 'yarn@1.22.22')
+  const tools = await Project.install('pnpm@12.31.0', PATH, 'yarn@1.22.22', '--ignore-scripts')
   const folder = join(temporaryFolder('empty'), 'shop')
   mkdirSync(folder)
   return { folder, path: `${join(tools.folder, 'node_modules/.bin')}:${PATH}` }

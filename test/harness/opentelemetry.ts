@@ -8,7 +8,7 @@ import { installFromNpm } from './install.ts'
 /** Returns the folder `node_modules` that has it. */
 export async function installOpenTelemetry(): Promise<string> {
   const api = `@opentelemetry/api@${manifest.devDependencies['@opentelemetry/api']}`
-  const others = ['sdk-node', 'instrumentation-http'].map((it) => `@opentelemetry/${it}@0.302.0`)
+  const others = ['sdk-node', 'instrumentation-http'].map((it) => `@opentelemetry/${it}@0.303.0`)
   return dirname(await installFromNpm([api, ...others]))
 }
 

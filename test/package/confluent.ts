@@ -9,7 +9,7 @@ import { installNodeWithHeaders, installNpm, userPath } from '../harness/nodes.t
 import { projectRoot, runOk } from '../harness/processes.ts'
 
 export const CONFLUENT = '@confluentinc/kafka-javascript'
-const VERSION = '1.10.1'
+const VERSION = '1.11.1'
 /** Brings node-gyp. */
 const NPM = '11.21.3'
 const ADDON = 'confluent-kafka-javascript.node'

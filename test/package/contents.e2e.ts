@@ -13,7 +13,7 @@ import { START_TIMEOUT_MS } from './checks.ts'
 import { bareProject } from './installed.ts'
 import { pack, type Project } from './project.ts'
 
-const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.5']
+const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.6']
 
 let project: Project
 let installed = ''

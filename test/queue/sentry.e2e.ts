@@ -57,7 +57,7 @@ async function checkTraces(version: string): Promise<void> {
 }
 
 test("under Sentry 11 a job runs in its request's trace, or else in one of its own", () =>
-  checkTraces('11.27.0'))
+  checkTraces('11.31.0'))
 
 test(
   "under Sentry 10 a job runs in its request's trace, or else in one of its own",

@@ -8,17 +8,17 @@ export const TOOLS = {
   esbuild: ['esbuild@0.28.2'],
   fastify: ['fastify@5.12.10'],
   nest: [
-    '@nestjs/common@12.7.2',
-    '@nestjs/core@12.7.0',
-    '@nestjs/platform-express@12.6.3',
+    '@nestjs/common@12.9.0',
+    '@nestjs/core@12.9.0',
+    '@nestjs/platform-express@12.9.0',
     'reflect-metadata@0.2.2',
     'rxjs@7.8.2',
   ],
   next: ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1'],
-  nft: ['@vercel/nft@1.11.23'],
+  nft: ['@vercel/nft@1.11.36'],
   nodemon: ['nodemon@3.1.15'],
-  pm2: ['pm2@7.0.4'],
-  tsx: ['tsx@4.23.16'],
+  pm2: ['pm2@7.1.5'],
+  tsx: ['tsx@4.23.18'],
 } as const
 
 export type Tool = keyof typeof TOOLS

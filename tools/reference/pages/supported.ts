@@ -135,7 +135,7 @@ const CLIENTS = [
   ['Java', '4.3.1 and 4.4.0', '2.1'],
   ['librdkafka', 'kcat as Debian packages it; confluent-kafka for Python 2.16', '1.8.2'],
   ['KafkaJS', '2.2', '1.15'],
-  ['@platformatic/kafka', '2.15', ''],
+  ['@platformatic/kafka', '2.20', ''],
   ['franz-go', '1.22', ''],
   ['kafka-python', '3.0, on a secured cluster', '2.0.2'],
 ]

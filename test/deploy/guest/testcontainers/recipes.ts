@@ -37,7 +37,7 @@ export const RECIPES: Readonly<Record<string, (folder: string) => Promise<string
 async function node(folder: string, changes?: Changes): Promise<string[]> {
   const programs = await installFromNpm([
     '@testcontainers/kafka@12.2.0',
-    'testcontainers@12.2.2',
+    'testcontainers@12.2.4',
     'kafkajs@2.2.4',
   ])
   symlinkSync(dirname(programs), join(folder, 'node_modules'))
