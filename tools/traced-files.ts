@@ -18,16 +18,26 @@ const SERVER_ENTRIES = ['node', 'testing', 'cli/main']
 /** We load this addon's builds directly. All are listed, since a program may be built on another platform. */
 const LOCK_ADDON = 'fs-native-extensions'
 const LOCK_BUILDS = ['linux', 'darwin', 'win32'].flatMap((system) =>
-  ['x64', 'arm64'].map((cpu) => `${LOCK_ADDON}/prebuilds/${system}-${cpu}/${LOCK_ADDON}.node`),
+  ['x64', 'arm64'].map((cpu) => `prebuilds/${system}-${cpu}/${LOCK_ADDON}.node`),
 )
 
-const PACKAGES = LAZY_PACKAGES.flatMap((name) => (name === LOCK_ADDON ? LOCK_BUILDS : [name]))
+/** Its `exports` hide the builds, so their paths begin at its manifest. */
+const LOCK_FOLDER = `require('node:path').dirname(require.resolve('${LOCK_ADDON}/package'))`
+
+const PACKAGES = LAZY_PACKAGES.flatMap((name) =>
+  name === LOCK_ADDON
+    ? LOCK_BUILDS.map(
+        (file) =>
+          `require('node:fs').readFileSync(require('node:path').join(${LOCK_FOLDER}, '${file}'))`,
+      )
+    : [`require.resolve('${name}')`],
+)
 const THREADS = Object.keys(THREAD_ENTRIES).map((name) => `../${name}.js`)
 
 const FILES = {
   'none.js': ['export {}'],
   // In a `try`, a tracer accepts that an optional package is not installed.
-  'packages.cjs': PACKAGES.map((id) => `try { require.resolve('${id}') } catch {}`),
+  'packages.cjs': PACKAGES.map((use) => `try { ${use} } catch {}`),
   'server.cjs': [
     ...['./packages.cjs', ...THREADS].map((id) => `require.resolve('${id}')`),
     "require('node:fs').readdirSync(require('node:path').join(__dirname, '../console/page'))",

@@ -29,11 +29,14 @@ export function moduleUrl(metaUrl: string | undefined): string {
 /**
  * Loads a package's main file, or another `file` of it. Throws an Error whose message completes
  * "Cannot …: ", and says what to do.
+ *
+ * @param file need not be among the package's `exports`, if its manifest is, as `./package`
  */
 export function loadPackage(name: LazyPackage, file?: string): unknown {
   try {
     const load = createRequire(moduleUrl(import.meta.url))
-    return load(file === undefined ? name : `${name}/${file}`) as unknown
+    if (file === undefined) return load(name) as unknown
+    return load(load.resolve(`${name}/package`).replace(/package\.json$/, file)) as unknown
   } catch (cause) {
     const reason =
       (cause as NodeJS.ErrnoException).code === 'MODULE_NOT_FOUND'

@@ -15,7 +15,8 @@ const probeOf = (dist: string): string => `
 import { createRequire } from 'node:module'
 const require = createRequire('${dist}/')
 for (const name of ${JSON.stringify(PACKAGES)}) require(name)
-require('fs-native-extensions/prebuilds/linux-' + process.arch + '/fs-native-extensions.node')
+const build = 'prebuilds/linux-' + process.arch + '/fs-native-extensions.node'
+require(require.resolve('fs-native-extensions/package').replace('package.json', build))
 for (const name of ${JSON.stringify(Object.keys(THREAD_ENTRIES))}) {
   await import('${dist}/' + name + '.js').catch((error) => {
     if (!error.message.includes('this is no worker thread')) throw error
