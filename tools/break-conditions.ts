@@ -204,7 +204,7 @@ async function tryTests(mistake: Mistake, tests: readonly Result[]): Promise<str
 }
 
 function select(tests: readonly Result[]): Selection {
-  const names = tests.map(({ name }) => (name ?? '').replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
+  const names = tests.map(({ name }) => RegExp.escape(name ?? ''))
   return { files: [...new Set(tests.map(({ file }) => file))], pattern: `^(${names.join('|')})$` }
 }
 

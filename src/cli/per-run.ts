@@ -4,9 +4,5 @@
  */
 export function perRun<State extends object>(make: () => State): () => State {
   const states = new WeakMap<NodeJS.Process, State>()
-  return () => {
-    const state = states.get(process) ?? make()
-    states.set(process, state)
-    return state
-  }
+  return () => states.getOrInsertComputed(process, () => make())
 }

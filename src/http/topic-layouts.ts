@@ -33,10 +33,8 @@ export function* topicLayoutsJson(
       visitor?.access?.isAuthorizedUnaudited('DESCRIBE_CONFIGS', 'TOPIC', topic) === false
     const settings = isHidden ? 'hidden' : image.configs.ofTopic(topic)
     const minIsr = defaultMinIsrOfTopic(partitions)
-    const examples = examplesByMinIsr.get(minIsr) ?? new Map<object | 'hidden', string>()
-    examplesByMinIsr.set(minIsr, examples)
-    const settingsOf = examples.get(settings) ?? topic
-    examples.set(settings, settingsOf)
+    const examples = examplesByMinIsr.getOrInsertComputed(minIsr, () => new Map())
+    const settingsOf = examples.getOrInsert(settings, topic)
     const isInternal = COORDINATOR_TOPICS.includes(topic)
     const rows: TopicLayout['partitions'] = partitions.map(({ index, leader, replicas, isr }) => ({
       partition: index,

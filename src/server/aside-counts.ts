@@ -11,9 +11,7 @@ interface AsideCount {
 const known = new WeakMap<MetadataImage['topics'], readonly AsideCount[]>()
 
 export function asideCounts({ topics }: MetadataImage): readonly AsideCount[] {
-  const counts = known.get(topics) ?? count(topics)
-  known.set(topics, counts)
-  return counts
+  return known.getOrInsertComputed(topics, () => count(topics))
 }
 
 function count(topics: MetadataImage['topics']): AsideCount[] {

@@ -46,8 +46,7 @@ export class Catalog {
 
   static async read(folder: Folder): Promise<Catalog> {
     const floor = await readFloor(folder)
-    const bases: ListedPoint[] = []
-    for await (const base of listPoints(folder, BASES, floor)) bases.push(base)
+    const bases = await Array.fromAsync(listPoints(folder, BASES, floor))
     return new Catalog(folder, floor, bases)
   }
 

@@ -197,8 +197,7 @@ class Verification {
     const index = this.points.length
     for (const [packName, pack] of body.packs) {
       if (!replay.packs.has(packName)) continue
-      const need = this.packs.get(packName) ?? { ...pack, spans: [] }
-      this.packs.set(packName, need)
+      const need = this.packs.getOrInsertComputed(packName, () => ({ ...pack, spans: [] }))
       const last = need.spans.at(-1)
       if (last !== undefined && last.end >= index) last.end = Infinity
       else need.spans.push({ from: index, end: Infinity })

@@ -46,8 +46,7 @@ export class StepPipe {
   ): Promise<void> {
     const leader = this.#topic.partitions[index]?.leader ?? -1
     if (leader < 0) this.#check(index, errorCodes.LEADER_NOT_AVAILABLE)
-    const queue = this.#queues.get(leader) ?? { steps: [], sizeBytes: 0 }
-    this.#queues.set(leader, queue)
+    const queue = this.#queues.getOrInsertComputed(leader, () => ({ steps: [], sizeBytes: 0 }))
     queue.steps.push({ ...step, partitionIndex: index, onCommitted })
     queue.sizeBytes += step.batches.length
     if (queue.sizeBytes >= REQUEST_BYTES || queue.steps.length >= REQUEST_STEPS) {

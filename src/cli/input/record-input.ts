@@ -176,9 +176,7 @@ function piecesOf(
 }
 
 async function* wholeOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]> {
-  const parts: Buffer[] = []
-  for await (const chunk of chunks) parts.push(chunk)
-  yield [Buffer.concat(parts)]
+  yield [Buffer.concat(await Array.fromAsync(chunks))]
 }
 
 /** No schema or number can encode a blank value, so there a blank line is only layout. */

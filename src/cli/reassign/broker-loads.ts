@@ -119,8 +119,7 @@ export class BrokerLoads {
   #change({ topic, weightBytes }: Draft, id: number, by: number): void {
     this.#counts.set(id, this.count(id) + by)
     this.#bytes.set(id, this.bytes(id) + by * weightBytes)
-    const counts = this.#topicCounts.get(topic) ?? new Map<number, number>()
-    this.#topicCounts.set(topic, counts)
+    const counts = this.#topicCounts.getOrInsertComputed(topic, () => new Map<number, number>())
     counts.set(id, (counts.get(id) ?? 0) + by)
   }
 }

@@ -37,7 +37,6 @@ export function sharedClient(
   const pems = typeof tls === 'object' ? [tls.ca, tls.cert, tls.key] : tls
   const login = [sasl?.mechanism, sasl?.username, sasl?.password, Object.entries(properties ?? {})]
   const key = JSON.stringify([addresses, pems, login, clientId, timeoutMs, TEST_CLOCK in options])
-  const pool = pools.get(key) ?? new ConnectionPool(() => pools.delete(key))
-  pools.set(key, pool)
+  const pool = pools.getOrInsertComputed(key, () => new ConnectionPool(() => pools.delete(key)))
   return new ClusterClient(io, addresses, timeoutMs, clientId, security, pool)
 }

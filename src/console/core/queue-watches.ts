@@ -14,9 +14,7 @@ const IDLE_MS = 45_000
 const sharedStates = new WeakMap<object, Set<SharedState>>()
 
 function sharedStatesOf({ io: { clock } }: ClusterClient): Set<SharedState> {
-  const states = sharedStates.get(clock) ?? new Set()
-  sharedStates.set(clock, states)
-  return states
+  return sharedStates.getOrInsertComputed(clock, () => new Set())
 }
 
 export interface QueueWatch {
@@ -40,8 +38,7 @@ export class QueueWatches {
   }
 
   async use<T>(layout: QueueLayout, work: (watch: QueueWatch) => Promise<T>): Promise<T> {
-    const entry = this.#entries.get(layout.name) ?? this.#newEntry(layout)
-    this.#entries.set(layout.name, entry)
+    const entry = this.#entries.getOrInsertComputed(layout.name, () => this.#newEntry(layout))
     entry.idle?.cancel()
     entry.users += 1
     try {

@@ -48,8 +48,7 @@ export const store: Endpoint<LogCalls['store']> = {
 /** Runs `work` when no other runs. Its signal fires when the browser has left, or its time is over. */
 async function inTurn<T>(context: Context, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const { clock } = context.cluster.io
-  const line = lines.get(clock) ?? { turn: new Semaphore(1), calls: 0 }
-  lines.set(clock, line)
+  const line = lines.getOrInsertComputed(clock, () => ({ turn: new Semaphore(1), calls: 0 }))
   if (line.calls >= CALLS_MAX)
     throw new BadRequest(`Cannot load the store now: ${CALLS_MAX} other requests wait. Try again`)
   line.calls += 1

@@ -21,8 +21,7 @@ export async function lookAtGroup(
   client: ClusterClient,
   group: string,
 ): Promise<Watch> {
-  const watches = watchesOf.get(cluster) ?? new Map<string, Watch>()
-  watchesOf.set(cluster, watches)
+  const watches = watchesOf.getOrInsertComputed(cluster, () => new Map<string, Watch>())
   for (const [name, { last }] of watches) {
     if (client.nowMs() - last.atMs > KEPT_MS) watches.delete(name)
   }

@@ -22,8 +22,10 @@ export class Clusters {
   async use<T>(setup: WorkerSetup, work: (cluster: Cluster) => Promise<T>): Promise<T> {
     // The node's certificate is part of the key, so a new one is used from the next request on.
     const key = JSON.stringify(setup)
-    const entry = this.#entries.get(key) ?? { cluster: new Cluster(this.#io, setup), requests: 0 }
-    this.#entries.set(key, entry)
+    const entry = this.#entries.getOrInsertComputed(key, () => ({
+      cluster: new Cluster(this.#io, setup),
+      requests: 0,
+    }))
     entry.idle?.cancel()
     entry.requests += 1
     try {

@@ -37,11 +37,8 @@ export function rulesByTopic(
   options: RuleOptions = {},
 ): (topic: TopicImage) => PartitionRules {
   const known = new Map<TopicImage, PartitionRules>()
-  return (topic) => {
-    const rules = known.get(topic) ?? partitionRules(image, topic, broker, options)
-    known.set(topic, rules)
-    return rules
-  }
+  return (topic) =>
+    known.getOrInsertComputed(topic, () => partitionRules(image, topic, broker, options))
 }
 
 function partitionRules(

@@ -234,9 +234,7 @@ function configDescriber(broker: BrokerSettings): (plan: Plan) => ConfigRows {
   return ({ configs, assignments }) => {
     const minIsr = defaultMinIsr(assignments[0]?.length ?? 0)
     const key = JSON.stringify([minIsr, ...configs])
-    const rows = known.get(key) ?? configRows(configs, broker, minIsr)
-    known.set(key, rows)
-    return rows
+    return known.getOrInsertComputed(key, () => configRows(configs, broker, minIsr))
   }
 }
 

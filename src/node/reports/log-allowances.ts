@@ -105,8 +105,7 @@ export class LogAllowances {
   #refilled(key: string, level: keyof typeof ALLOWANCES): TokenBucket {
     const { atOnce, perMinute } = ALLOWANCES[level]
     const nowMs = this.#clock.monotonicMs()
-    const bucket = this.#buckets.get(key) ?? new TokenBucket(atOnce, nowMs)
-    this.#buckets.set(key, bucket)
+    const bucket = this.#buckets.getOrInsertComputed(key, () => new TokenBucket(atOnce, nowMs))
     bucket.refill(perMinute / 60, (60 * atOnce) / perMinute, nowMs)
     return bucket
   }

@@ -100,8 +100,7 @@ export async function findCopiesWithoutRow(
   ids: ReadonlySet<string>,
   backlog: Backlog,
 ): Promise<StoredJob[]> {
-  const scans = scansByTable.get(state.rows) ?? new Map<string, Scan>()
-  scansByTable.set(state.rows, scans)
+  const scans = scansByTable.getOrInsertComputed(state.rows, () => new Map<string, Scan>())
   const { topicUuid, from, to } = uncheckedPartOf(state, backlog)
   const last = scans.get(partitionName(backlog))
   const isValid = last?.topicUuid === topicUuid && last.from <= from && last.end <= to

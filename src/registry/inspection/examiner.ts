@@ -91,8 +91,7 @@ export class Examiner {
     question: string,
     call: (inspector: Inspector) => Promise<Finding<T>>,
   ): Promise<Finding<T>> {
-    const answers = this.#answers.get(text) ?? new Map<string, unknown>()
-    this.#answers.set(text, answers)
+    const answers = this.#answers.getOrInsertComputed(text, () => new Map<string, unknown>())
     if (!answers.has(question)) answers.set(question, await this.#ask(call))
     return answers.get(question) as Finding<T>
   }

@@ -190,8 +190,7 @@ async function diskSpaceOf(
   { io }: Broker,
   dir: LogDirStatus,
 ): Promise<{ totalBytes: number; usableBytes: number }> {
-  const space = spaces.get(dir) ?? new AsyncGauge(() => spaceOf(io.disk, dir))
-  spaces.set(dir, space)
+  const space = spaces.getOrInsertComputed(dir, () => new AsyncGauge(() => spaceOf(io.disk, dir)))
   if (dir.diskReading.state !== 'hanging') await within(io.clock, SPACE_MS_MAX, space.refresh())
   return { totalBytes: space.value?.totalBytes ?? -1, usableBytes: space.value?.freeBytes ?? -1 }
 }

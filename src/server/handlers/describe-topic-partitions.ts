@@ -95,9 +95,9 @@ function topicNamesFromCursor(
 const sortedNames = new WeakMap<MetadataImage['topics'], readonly string[]>()
 
 function allTopicNames({ topics }: MetadataImage): readonly string[] {
-  const names = sortedNames.get(topics) ?? Array.from(topics, ({ name }) => name).sort()
-  sortedNames.set(topics, names)
-  return names
+  return sortedNames.getOrInsertComputed(topics, () =>
+    Array.from(topics, ({ name }) => name).sort(),
+  )
 }
 
 /** Returns 0 if the cursor is absent or valid. It must point into one of the requested topics. */

@@ -51,8 +51,7 @@ export function createInternalTopics(
   context: RequestContext,
 ): string | null {
   const { clock, telemetry } = broker.io
-  const attempts = attemptsByBroker.get(broker) ?? new Map<string, Attempt>()
-  attemptsByBroker.set(broker, attempts)
+  const attempts = attemptsByBroker.getOrInsertComputed(broker, () => new Map<string, Attempt>())
   const key = JSON.stringify([context.session.principal, groupId])
   const { failure = null, retryAtMs = -Infinity } = attempts.get(key) ?? {}
   if (clock.monotonicMs() < retryAtMs) return failure

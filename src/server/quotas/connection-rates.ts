@@ -75,8 +75,7 @@ export class ConnectionRates {
 
   #refilledBucket(name: string | null, rate: number): TokenBucket {
     const nowMs = this.#node.io.clock.monotonicMs()
-    const bucket = this.#buckets.get(name) ?? new TokenBucket(Infinity, nowMs)
-    this.#buckets.set(name, bucket)
+    const bucket = this.#buckets.getOrInsertComputed(name, () => new TokenBucket(Infinity, nowMs))
     // At a rate of 0, Apache Kafka still accepts one connection a second.
     bucket.refill(Math.max(rate, 1), this.#node.quotas.burstSeconds(IP_QUOTA), nowMs)
     return bucket

@@ -154,8 +154,7 @@ class WaitingFlushes {
   /** Returns the function to call when the flush ends. */
   begin(path: string, flush: Flush): () => void {
     const device = deviceOf(path)
-    const flushes = this.#flushes.get(device) ?? []
-    this.#flushes.set(device, flushes)
+    const flushes = this.#flushes.getOrInsertComputed(device, () => [])
     flushes.push(flush)
     return () => void flushes.splice(flushes.indexOf(flush), 1)
   }

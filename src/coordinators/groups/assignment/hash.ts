@@ -52,8 +52,7 @@ function bytesOfTopic({ id, name, partitions }: TopicImage, cluster: ClusterImag
   const byReplicas = new Map<readonly number[], Buffer>()
   let sizeBytes = 0
   const racks = partitions.map(({ replicas }) => {
-    let bytes = byReplicas.get(replicas)
-    if (bytes === undefined) byReplicas.set(replicas, (bytes = bytesOfRacks(replicas, cluster)))
+    const bytes = byReplicas.getOrInsertComputed(replicas, () => bytesOfRacks(replicas, cluster))
     sizeBytes += 4 + bytes.length
     return bytes
   })

@@ -82,8 +82,7 @@ export class IndexedGroup {
   #resolve(names: readonly string[]): Topic[] {
     const topics: Topic[] = []
     for (const name of names) {
-      let topic = this.#byName.get(name)
-      if (topic === undefined) this.#byName.set(name, (topic = this.#add(name)))
+      const topic = this.#byName.getOrInsertComputed(name, () => this.#add(name))
       if (topic === null || topic.namedBy === topics) continue
       topic.namedBy = topics
       topics.push(topic)

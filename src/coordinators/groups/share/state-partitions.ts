@@ -86,7 +86,7 @@ export function withInitialized(
     const entry = statePartitions.get(topicId)
     if (entry === undefined) continue
     const initialized = new Set([...entry.initialized, ...own.map(({ partition }) => partition)])
-    const initializing = new Set([...entry.initializing].filter((one) => !initialized.has(one)))
+    const initializing = entry.initializing.difference(initialized)
     const starts = new Map([...entry.starts].filter(([one]) => initializing.has(one)))
     next.set(topicId, { ...entry, initialized, initializing, starts })
   }

@@ -49,8 +49,7 @@ export function assignSticky(
   if (members.length === 0) return []
   const processes = new Map<string, Process>()
   const threads = members.map((member) => {
-    const process = processes.get(member.processId) ?? new Process()
-    processes.set(member.processId, process)
+    const process = processes.getOrInsertComputed(member.processId, () => new Process())
     return process.addThread(member)
   })
   const tasks = tasksOf(subtopologies, threads)

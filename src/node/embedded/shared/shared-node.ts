@@ -40,8 +40,7 @@ export function joinSharedNode(call: Call, signal?: AbortSignal): Promise<Embedd
   const setup = withAbsolutePaths(call.setup)
   const dir = openDirectory(setup)
   const nodes = ((globalThis as { [NODES]?: Map<string, SharedNode> })[NODES] ??= new Map())
-  const node = nodes.get(dir) ?? new SharedNode(dir, () => nodes.delete(dir))
-  nodes.set(dir, node)
+  const node = nodes.getOrInsertComputed(dir, () => new SharedNode(dir, () => nodes.delete(dir)))
   return node.join({ ...call, setup }, signal)
 }
 

@@ -100,8 +100,7 @@ async function verify(
   rules: JWTVerifyOptions,
 ): Promise<JWTPayload | string> {
   const { createLocalJWKSet, errors, jwtVerify } = await import('jose')
-  const keys = imported.get(keySet) ?? createLocalJWKSet(keySet)
-  imported.set(keySet, keys)
+  const keys = imported.getOrInsertComputed(keySet, () => createLocalJWKSet(keySet))
   const verifyWith = async (key: JWTVerifyGetKey): Promise<JWTPayload | Error> => {
     try {
       return (await jwtVerify(token, key, rules)).payload
