@@ -16,7 +16,13 @@ export const NODES = {
 /** The packages that `bun` and `deno` on npm take their programs from. */
 export const OTHER_RUNTIMES = [
   { name: 'Bun', version: '1.5.0', from: '@oven/bun-linux-x64', program: 'bin/bun', run: '' },
-  { name: 'Deno', version: '2.9.10', from: '@deno/linux-x64-glibc', program: 'deno', run: 'run -A' },
+  {
+    name: 'Deno',
+    version: '2.9.10',
+    from: '@deno/linux-x64-glibc',
+    program: 'deno',
+    run: 'run -A',
+  },
 ] as const
 
 export type OtherRuntime = (typeof OTHER_RUNTIMES)[number]
