@@ -21,16 +21,21 @@ const LOCK_BUILDS = ['linux', 'darwin', 'win32'].flatMap((system) =>
   ['x64', 'arm64'].map((cpu) => `prebuilds/${system}-${cpu}/${LOCK_ADDON}.node`),
 )
 
-/** Its `exports` hide the builds, so their paths begin at its manifest. */
-const LOCK_FOLDER = `require('node:path').dirname(require.resolve('${LOCK_ADDON}/package'))`
+/**
+ * Its `exports` hide the builds. Next.js follows a path that begins at its manifest. `@vercel/nft`
+ * does not, so it gets the two usual places: beside our package, and inside it.
+ */
+function usesOfLockBuild(file: string): string[] {
+  const folder = `require('node:path').dirname(require.resolve('${LOCK_ADDON}/package'))`
+  return [
+    `require('node:fs').readFileSync(require('node:path').join(${folder}, '${file}'))`,
+    `require.resolve('../../../${LOCK_ADDON}/${file}')`,
+    `require.resolve('../../node_modules/${LOCK_ADDON}/${file}')`,
+  ]
+}
 
 const PACKAGES = LAZY_PACKAGES.flatMap((name) =>
-  name === LOCK_ADDON
-    ? LOCK_BUILDS.map(
-        (file) =>
-          `require('node:fs').readFileSync(require('node:path').join(${LOCK_FOLDER}, '${file}'))`,
-      )
-    : [`require.resolve('${name}')`],
+  name === LOCK_ADDON ? LOCK_BUILDS.flatMap(usesOfLockBuild) : [`require.resolve('${name}')`],
 )
 const THREADS = Object.keys(THREAD_ENTRIES).map((name) => `../${name}.js`)
 
