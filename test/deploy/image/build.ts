@@ -15,7 +15,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 
 import { isLong } from '../../harness/depth.ts'
 import { INSTALL_TIMEOUT_MS } from '../../harness/install.ts'
@@ -65,7 +65,7 @@ export async function buildProjectImage(context: string): Promise<Image> {
 /** Puts this program of Node into the files of an image. */
 export async function replaceNode(root: string, node: string): Promise<void> {
   copyInto(root, node, 'usr/local/bin/node')
-  for (const library of await librariesOf([node])) copyInto(root, library, library)
+  for (const library of await librariesOf([node])) addLibrary(root, library)
 }
 
 /** Puts this machine's npm beside the Node of an image. */
@@ -150,7 +150,7 @@ async function fillBase(root: string): Promise<void> {
   const libraries = await librariesOf(programs)
   const libc = [...libraries].find((path) => path.endsWith('/libc.so.6')) ?? ''
   for (const name of LIBRARIES) libraries.add(join(dirname(libc), name))
-  for (const library of libraries) copy(library, library)
+  for (const library of libraries) addLibrary(root, library)
 
   const certificates = process.env['NODE_EXTRA_CA_CERTS']
   if (certificates) copy(certificates, 'root/ca.pem')
@@ -160,6 +160,11 @@ async function fillBase(root: string): Promise<void> {
     ...(certificates ? ['cafile=/root/ca.pem'] : []),
   ]
   writeFileSync(join(root, 'root/.npmrc'), `${npmrc.join('\n')}\n`)
+}
+
+/** The image has no cache of the loader, which therefore finds nothing in a folder such as `/opt`. */
+function addLibrary(root: string, path: string): void {
+  copyInto(root, path, /^(\/usr)?\/lib/.test(path) ? path : join('usr/lib', basename(path)))
 }
 
 function copyInto(root: string, from: string, to: string): void {
