@@ -57,7 +57,7 @@ function json(space: string): Sample[] {
   const object = (name: string, properties: object): string =>
     spaced({
       $schema: 'http://json-schema.org/draft-07/schema#',
-      $id: `urn:${space}:${name}`,
+      $id: `urn:example:${space}:${name}`,
       title: name,
       type: 'object',
       properties,
@@ -71,7 +71,7 @@ function json(space: string): Sample[] {
     tags: { type: 'array', items: item },
   })
   const cents = { type: 'integer' }
-  const money = { name: `urn:${space}:Money`, schema: object('Money', { cents }) }
+  const money = { name: `urn:example:${space}:Money`, schema: object('Money', { cents }) }
   const bill = object('Bill', { item, price: { $ref: money.name } })
   return [
     { name: 'json', schemaType: 'JSON', schema: order, references: [], value: ORDER },
