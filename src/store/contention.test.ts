@@ -10,7 +10,7 @@ afterEach(() => void vi.restoreAllMocks())
 
 /** As from a distant machine, so that these instances lose each race. */
 function delayCommitsOf(stores: readonly TestStore[], { io }: Place): void {
-  const commit: (...args: unknown[]) => unknown = Reflect.get(ReplicatedMachine.prototype, 'commit')
+  const commit = Reflect.get(ReplicatedMachine.prototype, 'commit')
   vi.spyOn(ReplicatedMachine.prototype, 'commit').mockImplementation(async function (
     this: Pick<TestStore, 'log'>,
     ...args
