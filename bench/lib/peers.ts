@@ -1,5 +1,5 @@
 /** The libraries that the embedded log is compared with. They bring native builds, so they are installed only on demand, into the cache. */
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs'
+import { copyFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectRoot, run } from '../../test/harness/processes.ts'
 
@@ -13,7 +13,6 @@ export const peersFolder = join(projectRoot, '.cache', 'bench-peers')
 export async function installPeers(): Promise<string | null> {
   mkdirSync(peersFolder, { recursive: true })
   copyFileSync(SOURCE, join(peersFolder, 'package.json'))
-  if (existsSync(join(peersFolder, 'node_modules', '.package-lock.json'))) return null
   const args = ['install', '--no-audit', '--no-fund', '--prefix', peersFolder]
   const { code, stderr } = await run('npm', args, { timeoutMs: INSTALL_TIMEOUT_MS })
   return code === 0 ? null : `npm install: exit ${code}: ${stderr.slice(-300)}`
