@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest'
+import { ReplicatedLog } from '../replicated/index.ts'
 import { deleteTopics } from '../client/admin/index.ts'
 import { FetchLoop } from '../client/consumer/index.ts'
 import { failureOf, inWorld } from './queue-world.fixture.ts'
@@ -70,6 +71,27 @@ it(
     expect(await addsAt(5_000_000, 'a')).toBe('TOO_LARGE')
     await queue.add('')
     expect(await addsAt(4_999_999, 'a')).toBeUndefined()
+  }),
+)
+
+it(
+  'adds with ids wait for a summary only if a worker can give one',
+  inWorld(async (world) => {
+    const queue = await world.open('q')
+    for (let at = 0; at < SUMMARY_OFFSET_MIN; at++) await queue.add('', { id: `${at}` })
+    using tail = vi.spyOn(ReplicatedLog.prototype, 'tail')
+    const tailsOfAdd = async (id: string) => {
+      await world.sleep(30_000)
+      // This claim comes after any summary.
+      await (await world.open('q')).add('', { id: `before ${id}` })
+      tail.mockClear()
+      await queue.add('', { id })
+      await world.sleep(1_000)
+      return tail.mock.calls.length
+    }
+    expect(await tailsOfAdd('a')).toBe(0)
+    await (await world.open('q')).work(() => {})
+    expect(await tailsOfAdd('b')).toBeGreaterThan(0)
   }),
 )
 
