@@ -56,7 +56,7 @@ function highwater(options: Pick<OpenLogOptions, 'compression'>): LedgerIn {
     return {
       open,
       async read() {
-        const log = await (await builtLibrary(checkout)).openLog(folder)
+        const log = await (await builtLibrary(checkout)).openLog(folder, { readOnly: true })
         let count = 0
         for await (const { value } of log.iterate()) if (value?.toString().endsWith('}')) count++
         await log.close()
