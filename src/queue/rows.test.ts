@@ -90,7 +90,8 @@ it(
       return tail.mock.calls.length
     }
     expect(await tailsOfAdd('a')).toBe(0)
-    await (await world.open('q')).work(() => {})
+    const other = await world.open('q')
+    other.work(() => {})
     expect(await tailsOfAdd('b')).toBeGreaterThan(0)
   }),
 )
