@@ -7,15 +7,27 @@ import type { Program } from './program.ts'
 import { LAYOUT } from './scene.ts'
 import type { Scene } from './scene.ts'
 
+/** A program takes this long to act on the answers that have waited for it. */
+const CATCHING_UP_MS = 1_000
+
 export class Mishaps {
   readonly #scene: Scene
   readonly #client: ClusterClient
   readonly #prng: Prng
+  #lastEndMs = -Infinity
 
   constructor(scene: Scene, client: ClusterClient) {
     this.#scene = scene
     this.#client = client
     this.#prng = scene.world.prng('mishaps')
+  }
+
+  /**
+   * False while a program may hold a job whose lock has expired. It runs or copies that job when it
+   * returns, so an empty queue need not stay empty.
+   */
+  get areOver(): boolean {
+    return this.#scene.world.nowMs >= this.#lastEndMs + CATCHING_UP_MS
   }
 
   /** Each fault ends by itself. */
@@ -31,7 +43,9 @@ export class Mishaps {
     const { world } = scene
     const prng = this.#prng
     const later = (undo: () => void): void => {
-      world.schedule(prng.int(50, prng.pick([2_000, 8_000])), 'nemesis: enough', undo)
+      const forMs = prng.int(50, prng.pick([2_000, 8_000]))
+      this.#lastEndMs = Math.max(this.#lastEndMs, world.nowMs + forMs)
+      world.schedule(forMs, 'nemesis: enough', undo)
     }
     switch (kind) {
       case 'kill':

@@ -42,6 +42,7 @@ export class QueueScenario extends Scenario<Scene> {
   /** The first one runs no jobs. */
   readonly #programs: Program[] = []
   readonly #operator: Operator
+  readonly #mishaps: Mishaps
   #backup: Backup | null = null
   #askForResults: (() => Promise<void>) | null = null
 
@@ -51,6 +52,7 @@ export class QueueScenario extends Scenario<Scene> {
     super(scene, { inspector: clientOf(process) })
     this.#client = scene.clientOn(process, process.io.clock, INSPECTING_MS)
     this.#operator = new Operator(scene, this.#ledger, this.#client, this.#programs)
+    this.#mishaps = new Mishaps(scene, this.#client)
     scene.onConfirmed = () => this.nemesis.answered(this.#prng.pick(this.cluster.nodes).id)
   }
 
@@ -133,14 +135,13 @@ export class QueueScenario extends Scenario<Scene> {
   async #strikeAtRandom(): Promise<void> {
     const { nemesis, profile, scene, world } = this
     const prng = this.#prng
-    const mishaps = new Mishaps(scene, this.#client)
     const forMs = profile.operations * TICK_MS
     for (let restarts = 0; restarts < profile.queue.restarts; restarts++) {
       const restart = (): void => prng.pick(this.#programs).restart()
       world.schedule(prng.float() * forMs, 'nemesis: restart a program', restart)
     }
     await this.strikeUntil(world.nowMs + forMs, () => {
-      if (prng.chance(0.5)) mishaps.strike(prng.pick(this.#programs))
+      if (prng.chance(0.5)) this.#mishaps.strike(prng.pick(this.#programs))
       else nemesis.strike()
     })
     nemesis.heal()
@@ -210,6 +211,7 @@ export class QueueScenario extends Scenario<Scene> {
       if (this.#programs.some(({ isAdding }) => isAdding)) return 'an add is not answered'
       // A call that has failed may still take effect, so each look repeats these.
       const obstacle = (await this.#operator.resume()) ?? (await this.#operator.endSchedule())
+      if (!this.#mishaps.areOver) return 'a program is paused or cut off'
       return obstacle ?? whatWaits(this.#client, this.#topics)
     }, 700)
   }
