@@ -157,12 +157,14 @@ class CompactionRun {
     volume.capacityBytes = Infinity
   }
 
-  /** Records that are flushed but never committed must not replace older values, nor be read later. */
+  /**
+   * Records that are flushed but never committed must not replace older values or a producer's last
+   * batch, nor be read later.
+   */
   async #appendAndTruncate(replica: Replica): Promise<void> {
-    replica.append(
-      Array.from({ length: 5 }, () => this.#writers.plain()),
-      this.#epoch,
-    )
+    // This gives the cleaner work while they are there.
+    if (this.#prng.chance(0.5)) replica.log.roll()
+    replica.append(this.#writers.uncommitted(), this.#epoch)
     replica.log.roll()
     await this.#sleep(this.#prng.int(200, 1_200))
     // Two followers read them, but the answers are lost.

@@ -34,6 +34,24 @@ export class Writers {
     })
   }
 
+  /**
+   * Batches that will be truncated, so no producer counts them. They may push all committed batches
+   * out of a producer's state, which has five of one epoch.
+   */
+  uncommitted(): Buffer[] {
+    const prng = this.#prng
+    const plain = Array.from({ length: prng.pick([1, 5]) }, () => this.plain())
+    const numbered = this.producers.flatMap(({ producerId, sequence, isOpen }) => {
+      const producerEpoch = !isOpen && prng.chance(0.3) ? 1 : 0
+      const first = producerEpoch === 0 ? sequence : 0
+      const options = { producerId, producerEpoch, transactional: producerId > 1 }
+      return Array.from({ length: prng.pick([0, 1, 5]) }, (_, index) =>
+        this.plain(1, { ...options, baseSequence: first + index }),
+      )
+    })
+    return [...plain, ...numbered]
+  }
+
   plain(count = 2, options: BatchOptions = {}): Buffer {
     const prng = this.#prng
     const records = Array.from({ length: count }, () => ({

@@ -140,6 +140,8 @@ import { redeliveredJobRunsInPlace } from './redelivered-job-runs-in-place.ts'
 import { idBackedUpWithoutItsJob } from './id-backed-up-without-its-job.ts'
 import { idClaimedOnlyByItsWriter } from './id-claimed-only-by-its-writer.ts'
 import { deletedJobsTakenForAGap } from './deleted-jobs-taken-for-a-gap.ts'
+import { reusedSequenceIsARetry } from './reused-sequence-is-a-retry.ts'
+import { uncommittedBatchesHideTheLast } from './uncommitted-batches-hide-the-last.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -196,6 +198,7 @@ export const exhibits: readonly Exhibit[] = [
   uncommittedValueWins,
   lostTailTakenForAGap,
   sharedBytesOutliveACut,
+  uncommittedBatchesHideTheLast,
   lateEndEndsTheNext,
   lateBatchNotVerified,
   nextBatchJoinsTheLast,
@@ -212,6 +215,7 @@ export const exhibits: readonly Exhibit[] = [
   liveOffsetsDifferFromLog,
   deposedCoordinatorAnswers,
   gapAfterARefusal,
+  reusedSequenceIsARetry,
   sessionNeverEnds,
   deletedUserLogsIn,
   allowHidesDeny,
