@@ -112,3 +112,30 @@ export const clusterBackup: Story = {
     return { ...ancestry, restored, lines: readdirSync(storeOf(scene)).sort() }
   },
 }
+
+/** The archive notes that it has copied the topic after its erasure, and the cluster that it has erased. */
+export const erasedBackup: Story = {
+  since: 10,
+  async write(scene) {
+    mkdirSync(storeOf(scene))
+    await archive(scene, 'before the erasure', async ({ client, cli }) => {
+      await client.createTopic('orders')
+      await client.createTopic('people', { configs: { 'cleanup.policy': 'compact' } })
+      await cli('produce people -K :', 'ada:secret\nbob:kept\n')
+    })
+    await archive(scene, 'after the erasure', async ({ cli }) => {
+      await cli('produce people -K : -Z', 'ada:\n')
+      await cli('topic erase people --yes')
+    })
+  },
+  async ask(scene) {
+    await archive(scene, 'continued')
+    const data = join(scene.folder, 'restored')
+    await scene.command('backup', 'restore', '--from', urlOf(scene), '--data', data)
+    const restored = await withNode(scene, { 'log.dirs': data }, async ({ client, cli }) => ({
+      orders: await client.read('orders'),
+      people: await cli('consume people --exit -Z -f %o:%k=%s,'),
+    }))
+    return { restored, lineCount: readdirSync(storeOf(scene)).length }
+  },
+}

@@ -1,12 +1,13 @@
 import type { Story } from '../release.ts'
 import { addressFile } from './address-file.ts'
-import { clusterBackup, logBackup } from './backups.ts'
+import { clusterBackup, erasedBackup, logBackup } from './backups.ts'
 import { killedNode, stoppedNode } from './broker.ts'
 import { emptiedQueue } from './emptied-queue.ts'
 import { closedLog, killedLog, replicatedLog } from './logs.ts'
 import { embeddedMachine, replicatedMachine } from './machines.ts'
 import { embeddedOutboxes, replicatedOutboxes } from './outboxes.ts'
 import { overlappingFrames } from './overlapping-frames.ts'
+import { embeddedTimers, replicatedPipeline } from './pipelines.ts'
 import { jobQueue } from './queue.ts'
 import { schemaRegistry } from './registry.ts'
 import { embeddedStore, replicatedStore } from './stores.ts'
@@ -23,12 +24,15 @@ export const STORIES: Readonly<Record<string, Story>> = {
   'a replicated store': replicatedStore,
   'embedded stores with outboxes': embeddedOutboxes,
   'replicated stores with outboxes': replicatedOutboxes,
+  'an embedded store with timers': embeddedTimers,
+  'replicated stores with timers and topics': replicatedPipeline,
   'a stopped node': stoppedNode,
   'a node after a power cut': killedNode,
   'a journal with overlapping frames': overlappingFrames,
   'a node with streams groups': streamsGroups,
   'a backup of a log': logBackup,
   'a backup of a cluster': clusterBackup,
+  'a backup of an erased topic': erasedBackup,
   'a job queue': jobQueue,
   'an emptied job queue': emptiedQueue,
   'a schema registry': schemaRegistry,
