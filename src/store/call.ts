@@ -2,6 +2,7 @@
 import type { AsyncResource } from 'node:async_hooks'
 import { aborted, checkOptions, ofCommit } from '../machine/index.ts'
 import type { OptionNames } from '../machine/index.ts'
+import { refuseAsyncLoop } from './async-loops.ts'
 import type { Batch, Outcome } from './batch.ts'
 import type { TransactOptions } from './contracts.ts'
 import { invalid } from './errors.ts'
@@ -39,6 +40,7 @@ export class Call implements Request {
   /** Throws LogError INVALID, ABORTED. */
   constructor(work: Work, options: TransactOptions, deadlineMs: number, { removal, own }: Kind) {
     checkFunction('transact', work)
+    refuseAsyncLoop('transact', work)
     checkOptions('transact', options, TRANSACT_OPTIONS)
     this.work = work
     this.hashes = checkedHashes(options)

@@ -160,6 +160,34 @@ onBothLogs((run) => {
   )
 
   test(
+    'refuses a function that loops with an async callback, before any of it has run',
+    run(async ({ open, world }) => {
+      const payAll = (tx: Tx) => {
+        add('a', 100)(tx)
+        // oxlint-disable-next-line no-misused-promises -- the mistake under test
+        Array.of('b', 'c').forEach(async (name) => {
+          await world.sleep(10)
+          add(name, 1)(tx)
+        })
+      }
+      await expect(open({ outboxes: { mails: { done: payAll } } })).rejects.toThrow(
+        /forEach\(async/,
+      )
+      const store = await open()
+      await expect(store.transact(payAll)).rejects.toThrow(/forEach\(async/)
+      expect(centsOf(store, 'a')).toBe(undefined)
+      const log = async (line: string) => world.sleep(line.length)
+      const logging = (tx: Tx) => {
+        // names.forEach(async (name) => add(name, 1)(tx))
+        void log('no "names.map(async (name) => {})" here')
+        Array.of('b', 'c').forEach((name) => void log(name))
+        return add('a', 1)(tx)
+      }
+      expect(await store.transact(logging)).toBe(1)
+    }),
+  )
+
+  test(
     'refuses an erasure that does not say what becomes of the answers',
     run(async ({ open }) => {
       const store = await open()

@@ -1,5 +1,6 @@
 /** Checks the option `inboxes`. */
 import { checkOptions } from '../../machine/index.ts'
+import { refuseAsyncLoop } from '../async-loops.ts'
 import type { InboxFunction } from '../contracts.ts'
 import { invalid } from '../errors.ts'
 import { checkTopicName, timeOf } from '../values.ts'
@@ -24,6 +25,7 @@ export function inboxOf(topic: string, unchecked: unknown): InboxSettings {
       action,
       'its function runs in a transaction, and must be synchronous. Send what must be awaited to an outbox',
     )
+  refuseAsyncLoop(action, apply)
   return {
     apply: (apply as InboxSettings['apply']).bind(options),
     from: from === undefined ? 'start' : timeOf(from, action, 'from'),

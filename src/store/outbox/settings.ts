@@ -2,6 +2,7 @@
 import { isRootPrototype } from '../../base/index.ts'
 import { checkOptions } from '../../machine/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
+import { refuseAsyncLoop } from '../async-loops.ts'
 import type { OutboxMessage, OutboxOptions, Transaction } from '../contracts.ts'
 import { invalid } from '../errors.ts'
 import { checkTopicName } from '../values.ts'
@@ -57,6 +58,7 @@ export function receiverOf(name: string, unchecked: unknown): Handler | string |
     throw invalid(action, `done is ${typeof done}, need a function`)
   if (done !== undefined && Reflect.get(done, Symbol.toStringTag) !== undefined)
     throw invalid(action, 'done runs in a transaction, and must be synchronous. Await in handle')
+  if (done !== undefined) refuseAsyncLoop(`${action} with this done`, done)
   const wholeNumber = (key: string, byDefault: number, max: number): number => {
     const value = options[key] ?? byDefault
     if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max)
