@@ -60,6 +60,12 @@ export function versionOf({ headers }: LogRecord): number {
   return 1
 }
 
+/** Stands for a record of another producer's transaction. No log has its version, so it never counts. */
+export function voidRecord(offset: number, timestampMs: number): LogRecord {
+  const headers = [{ key: VERSION_HEADER, value: Buffer.from('0') }]
+  return { offset, timestampMs, key: null, value: null, headers }
+}
+
 export function versionAt(upgrades: readonly Upgrade[], offset: number): number {
   return upgrades.findLast((upgrade) => upgrade.offset < offset)?.version ?? 1
 }

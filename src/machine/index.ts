@@ -68,6 +68,7 @@ export {
   upgradeOf,
   versionAt,
   versionOf,
+  voidRecord,
 } from './format.ts'
 export type { Upgrade } from './format.ts'
 export { ChangeFeed } from './history/changes.ts'

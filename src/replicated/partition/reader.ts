@@ -4,7 +4,7 @@ import { sendFetch } from '../../client/consumer/index.ts'
 import type { FetchedPartition, FetchPosition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import { LogError } from '../../log/index.ts'
-import { outOfRangeError } from '../../machine/index.ts'
+import { outOfRangeError, voidRecord } from '../../machine/index.ts'
 import type { LogRecord } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import {
@@ -239,7 +239,11 @@ export class Reader {
     if (header.baseOffset > this.offset || header.recordCount !== header.lastOffsetDelta + 1) {
       return 'records are missing, as after compaction or a restore from a damaged backup'
     }
-    if (isControl(header) || isTransactional(header)) return 'a transaction has written there'
+    if (isControl(header) || isTransactional(header)) {
+      // No log writes these, and whether they are committed shows only later.
+      const length = header.baseOffset + header.recordCount - this.offset
+      return Array.from({ length }, (_, at) => voidRecord(this.offset + at, header.maxTimestamp))
+    }
     try {
       return readRecords(buffer, header, READ_LIMIT_BYTES, { first: this.offset, end: Infinity })
     } catch (error) {
