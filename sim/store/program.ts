@@ -130,6 +130,7 @@ export class Program {
     const store = await scene.host.open<Tables>(this.process, {
       tables: ['rows', 'meta'],
       subscribers: hasSubscriber ? { bank } : {},
+      onOvertaken() {},
       outboxes: handlers.settings,
       keepIdsMs,
       sizeBytesMax,

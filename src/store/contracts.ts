@@ -376,6 +376,12 @@ export interface StoreSettings<Tables, Event = unknown> {
    * transaction. The log keeps all that it has not handled, until `removeSubscriber`.
    */
   readonly subscribers?: Readonly<Record<string, Subscriber<Tables, Event>>> | undefined
+  /**
+   * Called with a subscriber's name if it has missed transactions in this instance, which the log no
+   * longer has. Clear its cache. If it fails, it is called again. Without it the store then closes,
+   * and its calls fail with LogError FAILED. That happens only where several instances run the subscriber.
+   */
+  readonly onOvertaken?: ((name: string) => unknown) | undefined
   /** With false, a missing store rejects with LogError NOT_FOUND. Default true. */
   readonly create?: boolean | undefined
   /**

@@ -174,23 +174,30 @@ export class Delivery {
   }
 
   /**
-   * Runs before each retry. It ends the delivery if the subscriber was removed, and moves on to the
-   * log's start if the records that this instance still needs were trimmed.
+   * Runs before each retry. It ends the delivery if the subscriber was removed. If the records that
+   * this instance still needs were trimmed, it moves on to the log's start, or fails the store.
    */
   async #checkReader(): Promise<void> {
-    const { log, report } = this.#context
+    const { log, report, settings, fail } = this.#context
     const reader = (await this.#retention.list()).find(({ name }) => name === this.#start.name)
     if (reader === undefined) return this.#endAsRemoved()
     if (this.#start.after !== undefined) return this.#findProjection()
     const { start } = log
     if (this.#offset >= start) return
     const gone = `offsets ${this.#offset} to ${start - 1}`
-    if (reader.offset >= start) {
-      const message = `${this.#subject} has fallen behind in this instance, and leaves out ${gone}, which another instance has handled`
-      report({ level: 'warn', event: 'log.subscriber.overtaken', message })
-    } else {
+    const { onOvertaken } = settings
+    if (reader.offset < start) {
       const message = `${this.#subject} goes on without ${gone}, which were deleted by force`
       report({ level: 'error', event: 'log.reader.lost', message })
+    } else if (onOvertaken === undefined) {
+      const message = `${this.#subject} has fallen behind in this instance, and has missed ${gone}, so its cache may be stale. The store has closed: start the program again. To go on instead, pass onOvertaken, and clear the cache there`
+      report({ level: 'error', event: 'log.subscriber.overtaken', message })
+      this.#stop.abort()
+      return fail(new LogError('FAILED', message, undefined, false))
+    } else {
+      await onOvertaken(this.#start.name)
+      const message = `${this.#subject} has fallen behind in this instance, and leaves out ${gone}, which another instance has handled`
+      report({ level: 'warn', event: 'log.subscriber.overtaken', message })
     }
     this.#failureCount = 0
     this.#moveTo(start)

@@ -57,6 +57,8 @@ export interface StoreContext
     > {
   readonly machine: StoreMachine
   readonly report: (event: LogEvent) => void
+  /** Closes the store, whose calls then fail with this error. */
+  readonly fail: (error: LogError) => void
 }
 
 /**

@@ -18,6 +18,7 @@ export const STORE_OPTIONS: OptionNames<StoreSettings<AnyTables>> = {
   tables: true,
   outboxes: true,
   subscribers: true,
+  onOvertaken: true,
   create: true,
   keepIdsMs: true,
   sizeBytesMax: true,
@@ -37,6 +38,7 @@ export interface Settings {
   /** By topic. */
   readonly inboxes: ReadonlyMap<string, InboxSettings>
   readonly subscribers: ReadonlyMap<string, Subscriber<AnyTables>>
+  readonly onOvertaken: StoreSettings<AnyTables>['onOvertaken']
   readonly isReadOnly: boolean
   readonly mayCreate: boolean
   readonly keepIdsMs: number
@@ -62,6 +64,9 @@ export function settingsOf(name: string, unchecked: object | undefined): Setting
     throw refuse('subscribers needs an object with a function for each name')
   const handlers = new Map(Object.entries(subscribers) as [string, Subscriber<AnyTables>][])
   for (const [key, handler] of handlers) checkSubscriber(key, handler)
+  const { onOvertaken } = options
+  if (onOvertaken !== undefined && typeof onOvertaken !== 'function')
+    throw refuse(`onOvertaken is ${typeof onOvertaken}, need a function`)
   const numberOf = (key: string, byDefault: number, min: number, max: number): number => {
     const value = options[key] ?? byDefault
     if (typeof value === 'number' && value >= min && value <= max) return Math.ceil(value)
@@ -94,6 +99,7 @@ export function settingsOf(name: string, unchecked: object | undefined): Setting
     outboxTopics,
     inboxes: readers,
     subscribers: handlers,
+    onOvertaken: onOvertaken as Settings['onOvertaken'],
     isReadOnly,
     mayCreate: create && !isReadOnly,
     keepIdsMs: numberOf('keepIdsMs', DAY_MS, 1000, 366 * DAY_MS),

@@ -1,5 +1,6 @@
 /** Implements {@link AnyStore}, where the members are documented, on either log. */
 import { inMicrotask, within } from '../io/index.ts'
+import type { LogError } from '../log/index.ts'
 import {
   abortable,
   checkOptions,
@@ -56,7 +57,8 @@ export class OpenedStore implements AnyStore<AnyTables> {
   readonly #transactor: Transactor
   readonly #subscribers: Subscribers
   readonly #outboxes: OpenedOutboxes
-  #isClosed = false
+  /** Set when it takes no more calls, which then fail with this. */
+  #refusal: LogError | null = null
   #closing: Promise<void> | null = null
 
   private constructor(
@@ -92,8 +94,13 @@ export class OpenedStore implements AnyStore<AnyTables> {
       machine: parts.machine as StoreMachine,
       // What the listener throws must not interrupt a batch or a delivery.
       report: (event) => inMicrotask(() => emitOrWarn(event, host.onEvent)),
+      fail: (error) => store.#fail(error),
     }
-    const store = new OpenedStore(context, new Transactor(context, contention, stopwatch), leases)
+    const store: OpenedStore = new OpenedStore(
+      context,
+      new Transactor(context, contention, stopwatch),
+      leases,
+    )
     try {
       await abortable(signal, () => store.#start())
       return store
@@ -127,13 +134,13 @@ export class OpenedStore implements AnyStore<AnyTables> {
 
   discard(outbox: string, id: string): Promise<boolean> {
     refuseInTransaction('discard')
-    if (this.#isClosed) return Promise.reject(closed(this.#context.settings.label))
+    if (this.#refusal !== null) return Promise.reject(this.#refusal)
     return this.#outboxes.discard(outbox, id)
   }
 
   seek(topic: string, options: SeekOptions): Promise<InboxPosition[]> {
     refuseInTransaction('seek')
-    if (this.#isClosed) return Promise.reject(closed(this.#context.settings.label))
+    if (this.#refusal !== null) return Promise.reject(this.#refusal)
     return seek(this.#context, this.#transactor, topic, options)
   }
 
@@ -196,13 +203,20 @@ export class OpenedStore implements AnyStore<AnyTables> {
   async #close(): Promise<void> {
     // A handler that is running may still read, and record what it has done.
     await Promise.all([this.#outboxes.close(), this.#subscribers.close()])
-    this.#isClosed = true
+    this.#refusal ??= closed(this.#context.settings.label)
     await this.#transactor.close()
     await this.#context.machine.close()
   }
 
+  #fail(error: LogError): void {
+    if (this.#closing !== null) return
+    this.#refusal = error
+    // The program's own call of `close` gets that error.
+    this.close().catch(() => undefined)
+  }
+
   #checkOpen(): void {
-    if (this.#isClosed) throw closed(this.#context.settings.label)
+    if (this.#refusal !== null) throw this.#refusal
   }
 
   async #start(): Promise<void> {

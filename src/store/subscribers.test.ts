@@ -4,7 +4,7 @@ import type { StoredTransaction } from '../embedded/index.ts'
 import { Retention } from '../machine/index.ts'
 import { hashesOf } from './format.ts'
 import { add, answerOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
-import type { Tables, TestStore } from './store-world.fixture.ts'
+import type { Place, Tables, TestStore } from './store-world.fixture.ts'
 
 type Delivered = StoredTransaction<Tables>
 
@@ -361,22 +361,45 @@ test(
   }),
 )
 
-test(
-  'an instance that falls behind leaves out only what another has handled',
-  replicated(async ({ open, world, events }) => {
-    const got: Delivered[] = []
-    const gate = Promise.withResolvers<void>()
-    const store = await open({ subscribers: { bank() {} } })
-    await open({ subscribers: { bank: (it) => gate.promise.then(() => got.push(it)) } })
-    for (let round = 0; round < 2; round++) {
-      await addAll(store, 1)
-      await world.sleep(1500)
-    }
-    await trim(store)
+/** The subscriber of a second instance hangs until the log has lost a transaction that it needs. */
+async function overtaken({ open, world }: Place, options = {}) {
+  const got: Delivered[] = []
+  const gate = Promise.withResolvers<void>()
+  const store = await open({ subscribers: { bank() {} } })
+  const bank = (it: Delivered) => gate.promise.then(() => got.push(it))
+  const slow = await open({ subscribers: { bank }, ...options })
+  for (let round = 0; round < 2; round++) {
     await addAll(store, 1)
-    gate.resolve()
-    await world.sleep(500)
-    expect([valuesOf(got), events()]).toEqual([[1, 3], ['log.subscriber.overtaken']])
+    await world.sleep(1500)
+  }
+  await trim(store)
+  await addAll(store, 1)
+  gate.resolve()
+  await world.sleep(2000)
+  return { slow, values: valuesOf(got) }
+}
+
+test(
+  'an instance stops when its subscriber has missed transactions, so that it serves no stale cache',
+  replicated(async (place) => {
+    const { slow, values } = await overtaken(place)
+    expect([values, place.events()]).toEqual([[1], ['log.subscriber.overtaken']])
+    expect(() => slow.read(() => 0)).toThrow(/'bank'.*onOvertaken/)
+    expect(await answerOf(slow.transact(() => 0))).toBe('FAILED')
+    await slow.close()
+  }),
+)
+
+test(
+  'with onOvertaken, an instance that falls behind leaves out what another has handled',
+  replicated(async (place) => {
+    const names: string[] = []
+    const onOvertaken = async (name: string) => {
+      if (names.push(name) === 1) throw new Error('the cache is away')
+    }
+    const { slow, values } = await overtaken(place, { onOvertaken })
+    expect([values, names, await slow.transact(() => 0)]).toEqual([[1, 3], ['bank', 'bank'], 0])
+    expect(place.events()).toEqual(['log.subscriber.failed', 'log.subscriber.overtaken'])
   }),
 )
 

@@ -54,6 +54,7 @@ export const STORE_OPTIONS: Rules<StoreOptions<object>> = {
   outboxes: CHECKED_LATER,
   inboxes: CHECKED_LATER,
   subscribers: CHECKED_LATER,
+  onOvertaken: CHECKED_LATER,
   create: CHECKED_LATER,
   keepIdsMs: CHECKED_LATER,
   sizeBytesMax: CHECKED_LATER,
