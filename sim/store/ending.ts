@@ -4,6 +4,7 @@ import type { Poller } from '../poller.ts'
 import { OUTBOXES } from './messages.ts'
 import { DAY_MS } from './profile.ts'
 import type { Program } from './program.ts'
+import { playRollingDeploy } from './rolling-deploy.ts'
 import type { StoreScene } from './scene.ts'
 import { playStory } from './stories.ts'
 
@@ -43,6 +44,7 @@ export async function checkEnding(
     await writeInEach('after the story')
     await drain()
   }
+  if (plan.rollsDeploy && programs.length > 2) await playRollingDeploy(scene, programs, poller)
   model.checkDiscards()
   await poller.until('the subscriber', () => scene.handledDepth === model.depth)
   await poller.until('the projections', () =>

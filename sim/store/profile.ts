@@ -40,6 +40,8 @@ export interface StorePlan {
   readonly needsMigration: boolean
   /** If it is set, the programs are those of `pipeline/`. Of the rest, they use `snapshotBytes` and `hasWrongClock`. */
   readonly pipeline: PipelinePlan | null
+  /** Three programs or more play `rolling-deploy.ts` after the faults. */
+  readonly rollsDeploy: boolean
 }
 
 export interface EmbeddedStoreProfile extends EmbeddedProfile {
@@ -73,7 +75,8 @@ function drawPlan(seed: number, gapMs: number, stories: readonly (Story | null)[
     pipeline: drawPipeline(seed),
   }
   // A full store would refuse the story's messages.
-  return { ...plan, story: plan.sizeBytesMax > 2 ** 20 ? prng.pick(stories) : null }
+  const story = plan.sizeBytesMax > 2 ** 20 ? prng.pick(stories) : null
+  return { ...plan, story, rollsDeploy: prng.chance(0.4) }
 }
 
 /** Its faults lie further apart than the log's, so that ids grow old between them. */

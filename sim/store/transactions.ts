@@ -39,6 +39,8 @@ export interface Order {
   readonly filler?: string
   /** With `filler`: the outboxes to which it sends all the same. */
   readonly sends?: readonly OutboxName[]
+  /** Called each time that the function runs. */
+  readonly onRun?: () => void
 }
 
 /** The program that runs a function. */
@@ -98,6 +100,7 @@ export function work(
   order: Order,
 ): { run: number } {
   const { model, world, plan } = scene
+  order.onRun?.()
   const base = model.stateOf(tx)
   const found = model.messages.found(tx, declared, base.waiting, call.finishes)
   if (call.finishes) checkFinished(call.finishes, found)

@@ -142,6 +142,7 @@ import { idClaimedOnlyByItsWriter } from './id-claimed-only-by-its-writer.ts'
 import { deletedJobsTakenForAGap } from './deleted-jobs-taken-for-a-gap.ts'
 import { reusedSequenceIsARetry } from './reused-sequence-is-a-retry.ts'
 import { uncommittedBatchesHideTheLast } from './uncommitted-batches-hide-the-last.ts'
+import { newcomerWinsEveryRace } from './newcomer-wins-every-race.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -249,6 +250,7 @@ export const exhibits: readonly Exhibit[] = [
   registryMissesTombstone,
   changeAppliedTwice,
   storeIgnoresAConflict,
+  newcomerWinsEveryRace,
   lostRaceIsConfirmed,
   subscriberGetsALostRecord,
   storeAnswersWithoutSync,
