@@ -24,7 +24,7 @@ export const eraseRecords = defineHandler(EraseRecordsApi, {
             return { errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION }
           const name = partitionName(topic, partition)
           if (erasures.has(name)) return { errorCode: errorCodes.INVALID_REQUEST }
-          const log = (await broker.logs.get(topic, partition)?.open()) ?? null
+          const log = (await broker.logs.get(topic, partition)?.open().catch(nullIfStray)) ?? null
           erasures.set(name, { topic, partition, log, start, end })
           if (log?.config.cleanupCompact) compactedIds.add(image.id)
         }
@@ -42,6 +42,15 @@ export const eraseRecords = defineHandler(EraseRecordsApi, {
     }
   },
 })
+
+/**
+ * A power cut may tear the topic id of a partition that was never flushed. Its directory is then a
+ * stray, which the eraser refuses only if it has records.
+ */
+function nullIfStray(error: unknown): null {
+  if (error instanceof LogError && error.code === 'WRONG_IDENTITY') return null
+  throw error
+}
 
 function refusal(mayPass: boolean, errorMessage: string) {
   const errorCode = mayPass ? errorCodes.REPLICA_NOT_AVAILABLE : errorCodes.POLICY_VIOLATION
