@@ -11,7 +11,7 @@ export const cluster: Simulation<ClusterProfile> = {
   name: 'cluster',
   draw(seed, bounds) {
     if (seed % 5 === 2) return cuts.draw(seed, bounds)
-    const profile = withRacks(drawCluster(seed, bounds))
+    const profile = { ...withRacks(drawCluster(seed, bounds)), losesSegments: seed % 10 === 4 }
     return seed % 5 === 3 ? withDiskLosses(profile) : profile
   },
   describe: describeCluster,

@@ -92,6 +92,8 @@ export interface ClusterProfile {
   readonly transactions: TransactionPlan | null
   /** How often a disk loses what it had stored: see `disks/losses.ts`. Default: never. */
   readonly diskLosses?: number
+  /** In the end all replicas of a partition lose their files: see `lost-segments.ts`. */
+  readonly losesSegments?: boolean
   /** The nodes have default settings, and power cuts aim at operations: see `cuts/run.ts`. */
   readonly aimsCuts?: boolean
   /** Default: each node has its own. */

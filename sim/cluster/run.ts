@@ -9,6 +9,7 @@ import type { Workload } from '../workload.ts'
 import { whatIsMissing } from './convergence.ts'
 import { DiskLosses } from './disks/losses.ts'
 import { moveBetween } from './disks/move.ts'
+import { loseAllSegments } from './lost-segments.ts'
 import { operations as usualOperations } from './operations/index.ts'
 import type { ClusterProfile } from './profile.ts'
 import { checkReplicas } from './replicas.ts'
@@ -120,6 +121,10 @@ export class ClusterScenario extends Scenario<ClusterScene<ClusterProfile>> {
 
   protected async check(): Promise<void> {
     if (this.profile.transactions?.checksReplay === true) await this.#checkReplay()
+    if (this.profile.losesSegments === true) {
+      await loseAllSegments(this.scene, this.shadow, this.poller)
+      await this.#recover()
+    }
     this.stopRestarts()
     await this.#serviceManager
     this.cluster.kill()

@@ -123,7 +123,8 @@ export class Program {
     this.#process.world.note(`program: ${log.start} to ${log.end}`)
     if (dice < 0.45) return this.#append(log)
     if (dice < 0.6) return this.#commit(log)
-    if (dice < 0.75) return this.#read(log)
+    if (dice < 0.71) return this.#read(log)
+    if (dice < 0.75) return this.#follow(log)
     if (dice < 0.82) {
       const { end } = shadow
       await log.flush()
@@ -187,6 +188,35 @@ export class Program {
       fail('gap', `asked for offset ${offset}, got ${records[0]?.offset}`)
     }
     for (const record of records) this.#shadow.read(record.offset, record.value)
+  }
+
+  /** What `tail` or a read-only log gives must survive a power cut, even one that comes at once. */
+  async #follow(log: Log): Promise<void> {
+    const { faults, faultKinds } = this.#profile
+    const { world, machine } = this.#process
+    // A read-only log flushes by itself, and would take the writer's disk errors.
+    if (faultKinds.includes('syncError') || this.#prng.chance(0.5)) await this.#tail(log)
+    else await this.#readOnly()
+    if (faults === 0 || !faultKinds.includes('powerCut') || this.#prng.chance(0.7)) return
+    world.schedule(0, 'nemesis: powerCut', () => machine.powerCut())
+    await this.#sleep(1)
+  }
+
+  async #tail(log: Log): Promise<void> {
+    const stop = new AbortController()
+    this.#process.io.clock.after(this.#profile.thinkMs, () => stop.abort())
+    const from = Math.max(log.start, log.end - 3)
+    for await (const { offset, value } of log.tail(from, { signal: stop.signal })) {
+      this.#shadow.read(offset, value)
+      this.#shadow.durable(offset + 1)
+    }
+  }
+
+  async #readOnly(): Promise<void> {
+    const log = await openLog(PATH, { io: this.#process.io, readOnly: true })
+    if (log.end !== this.#shadow.end) fail('lost', `a read-only log ends at ${log.end}`)
+    this.#shadow.durable(log.end)
+    await log.close()
   }
 
   async #truncateBefore(log: Log): Promise<void> {

@@ -14,6 +14,7 @@ import type { Outcome } from '../seeds.ts'
 import { SlowReader } from '../slow-reader.ts'
 import { Violation } from '../violation.ts'
 import { MachineFaults } from './faults.ts'
+import { checkLostSegments } from './lost-segments.ts'
 import { runMachine, runOnFullDisk } from './machine-program.ts'
 import type { MachineLife } from './machine-program.ts'
 import { MachineShadow } from './machine-shadow.ts'
@@ -104,6 +105,9 @@ export class EmbeddedRun {
     if (!isChecked) throw new Violation('recovery', 'a healthy disk fails')
     if (this.#releases.wasMended) this.#count('mended states')
     this.#readOnly?.kill()
+    if (this.#profile.machine !== null || this.shadow.end <= this.shadow.startMax) return
+    await checkLostSegments(this.machine.process('last'), this.#prng, this.shadow.end)
+    this.#count('logs without segments')
   }
 
   async #fillDisk(): Promise<void> {

@@ -3,6 +3,9 @@ import type { SeenRecord, SentBatch } from './batch.ts'
 import type { FlushMode } from './profile.ts'
 import { Violation } from '../violation.ts'
 
+/** How far a node's clock may gain on the world's during a short retention. */
+const DRIFT_MS = 100
+
 /** A batch that was sent to a partition, and what is known of it. */
 export interface BatchShadow {
   readonly sent: SentBatch
@@ -14,6 +17,14 @@ export interface BatchShadow {
   toldOffset: number | null
   /** It was sent more than once, so an error does not prove that it is not in the log. */
   isRetried: boolean
+  /** The world's time when it was first sent, if the partition has a {@link Retention}. */
+  readonly sentMs: number
+}
+
+/** A topic's `retention.ms`, and the world's time. */
+export interface Retention {
+  readonly keepMs: number
+  nowMs(): number
 }
 
 /** What a consumer read from the log start offset to the high watermark. */
@@ -50,6 +61,10 @@ export class PartitionShadow {
   startMin = 0
   /** The highest allowed log start offset. Infinity if the topic has retention. */
   startMax = 0
+  /** Null unless the node's clock is right, and the topic is known to have `retention.ms`. */
+  retention: Retention | null = null
+  /** Like {@link startMax}, without what `retention.ms` deletes. */
+  #deletedEnd = 0
   /** A power cut or a failed sync may have taken the tail since the last full scan. */
   mayHaveLostTail = false
   /** A scan has found that the tail was lost. */
@@ -77,6 +92,12 @@ export class PartitionShadow {
     return this.mayHaveLostTail && !this.isSafe ? this.floor : this.knownEnd
   }
 
+  /** A request or `retention.bytes` may delete the records below this offset from now on. */
+  mayDelete(offset: number): void {
+    this.startMax = Math.max(this.startMax, offset)
+    this.#deletedEnd = Math.max(this.#deletedEnd, offset)
+  }
+
   sending(sent: SentBatch): BatchShadow {
     const batch: BatchShadow = {
       sent,
@@ -84,6 +105,7 @@ export class PartitionShadow {
       baseOffset: null,
       toldOffset: null,
       isRetried: false,
+      sentMs: this.retention?.nowMs() ?? 0,
     }
     this.#batches.set(sent.id, batch)
     return batch
@@ -132,6 +154,7 @@ export class PartitionShadow {
         `the log begins at ${logStart}, though nothing above ${this.startMax} was deleted`,
       )
     }
+    if (!this.#hasLostAll) this.#checkRetention(logStart)
     this.startMax = Math.max(this.startMax, logStart)
     // If the whole log was lost, a lower log start offset brings back no deleted record.
     if (highWatermark < this.startMin && this.#mayHaveLostAll()) this.startMin = logStart
@@ -143,6 +166,18 @@ export class PartitionShadow {
     this.#checkContinuity(scan)
     for (const { records } of scan.batches) for (const record of records) this.seen(record)
     if (this.isCompacted) this.#checkNewestValues(scan)
+  }
+
+  /** A record stays for `retention.ms` after its append, whatever its timestamp says. */
+  #checkRetention(logStart: number): void {
+    const last = this.#placed.get(logStart - 1)
+    if (this.retention === null || last === undefined || logStart <= this.#deletedEnd) return
+    const ageMs = this.retention.nowMs() - last.sentMs
+    if (ageMs < this.retention.keepMs - DRIFT_MS)
+      this.fail(
+        'expired early',
+        `${nameOf(last)} is gone ${Math.round(ageMs)} ms after it was sent`,
+      )
   }
 
   #checkNewestValues({ logStart, batches }: Scan): void {

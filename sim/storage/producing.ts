@@ -32,7 +32,7 @@ export function sampleBatch(
   return {
     id,
     ...(shadow.hasLargeCommits ? largeContent(prng, id) : smallContent(prng)),
-    timestampMs,
+    timestampMs: shadow.hasOldTimestamps ? Math.floor(timestampMs / 1000) : timestampMs,
     sender,
     baseSequence,
   }

@@ -57,6 +57,8 @@ export interface Profile {
   readonly preallocates: boolean
   /** There is one topic, with large batches and segments (large-commits.ts). */
   readonly hasLargeCommits: boolean
+  /** The producers count their timestamps in seconds. */
+  readonly hasOldTimestamps: boolean
   /** The longest pause between two requests to move a replica. Null: none moves (mover.ts). */
   readonly moveGapMs: number | null
   readonly network: SimNetworkOptions
@@ -97,6 +99,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
     compacts,
     preallocates: world.prng('preallocation').chance(0.25),
     hasLargeCommits: false,
+    hasOldTimestamps: world.prng('timestamps').chance(0.15),
     moveGapMs: null,
     network: {
       splitChance: prng.pick([0, 0.2, 0.8]),
@@ -119,7 +122,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
 export function describeProfile(profile: Profile): string {
   const { flush, logDirs, clients, operations, faults, faultKinds, properties } = profile
   const settings = [...properties].map(([key, value]) => `${key}=${value}`).join(' ')
-  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} moveGapMs=${profile.moveGapMs} preallocate=${profile.preallocates} largeCommits=${profile.hasLargeCommits} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
+  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} moveGapMs=${profile.moveGapMs} preallocate=${profile.preallocates} largeCommits=${profile.hasLargeCommits} oldTimestamps=${profile.hasOldTimestamps} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
 }
 
 function drawFlush(prng: Prng): FlushMode {

@@ -58,6 +58,8 @@ export class StorageRun {
     this.shadow.compacts = profile.compacts
     this.shadow.preallocates = profile.preallocates
     this.shadow.hasLargeCommits = profile.hasLargeCommits
+    this.shadow.hasOldTimestamps = profile.hasOldTimestamps
+    this.shadow.nowMs = () => this.world.nowMs
     this.workload = workloadOf(this.world, profile, this.shadow)
     this.#nemesis = new Nemesis(this.world, this.cluster, this.shadow, profile)
     for (const client of this.workload.clients) client.onAnswered = () => this.#nemesis.answered()

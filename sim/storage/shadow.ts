@@ -46,6 +46,10 @@ export class Shadow {
   preallocates = false
   /** Batches and segments are large. */
   hasLargeCommits = false
+  /** The producers count their timestamps in seconds, and more topics have `retention.ms`. */
+  hasOldTimestamps = false
+  /** The world's time. */
+  nowMs = (): number => 0
   readonly producers: readonly IdempotentProducer[]
   readonly #producerIds = new Set<number>()
   /** FindCoordinator has succeeded, so the offsets topic exists. */
@@ -125,10 +129,14 @@ export class Shadow {
       const partition = new PartitionShadow(`${name}-${index} (${id})`, this.flush)
       partition.isCompacted = this.compacts
       for (const late of this.#deletes) {
-        if (late.name === name) partition.startMax = Math.max(partition.startMax, late.offset)
+        if (late.name === name) partition.mayDelete(late.offset)
       }
-      const isRetained = configs.has('retention.bytes') || configs.has('retention.ms')
-      if (isRetained || !hasSureConfigs) partition.startMax = Infinity
+      if (configs.has('retention.bytes') || !hasSureConfigs) partition.mayDelete(Infinity)
+      if (configs.has('retention.ms')) {
+        partition.startMax = Infinity
+        const keepMs = Number(configs.get('retention.ms'))
+        if (!this.mayJumpClocks) partition.retention = { keepMs, nowMs: this.nowMs }
+      }
       return partition
     })
     const offsetsOf = (group: string): CommittedOffset[] =>

@@ -143,6 +143,13 @@ import { deletedJobsTakenForAGap } from './deleted-jobs-taken-for-a-gap.ts'
 import { reusedSequenceIsARetry } from './reused-sequence-is-a-retry.ts'
 import { uncommittedBatchesHideTheLast } from './uncommitted-batches-hide-the-last.ts'
 import { newcomerWinsEveryRace } from './newcomer-wins-every-race.ts'
+import { emptyReplicasLead } from './empty-replicas-lead.ts'
+import { noRacksTakenForMany } from './no-racks-taken-for-many.ts'
+import { offsetsFlushedBeforeOutput } from './offsets-flushed-before-output.ts'
+import { oldTimestampExpiresAtOnce } from './old-timestamp-expires-at-once.ts'
+import { readOnlyLogRunsAhead } from './read-only-log-runs-ahead.ts'
+import { tailRunsAhead } from './tail-runs-ahead.ts'
+import { logOpensWithoutSegments } from './log-opens-without-segments.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -161,9 +168,13 @@ export const exhibits: readonly Exhibit[] = [
   journalReusedTooEarly,
   journalOutlivesItsTopic,
   snapshotOfAnotherHistory,
+  logOpensWithoutSegments,
+  tailRunsAhead,
+  readOnlyLogRunsAhead,
   sealedEndNotFlushed,
   twinsShareADirectory,
   heldFileEndsTheNode,
+  oldTimestampExpiresAtOnce,
   movedBeforeTheFlush,
   moveLeftHalfSwitched,
   followerCutsToHighWatermark,
@@ -180,6 +191,9 @@ export const exhibits: readonly Exhibit[] = [
   offsetAckedBeforeCommit,
   producersKeptAfterACut,
   reassignedBeforeTheFlush,
+  offsetsFlushedBeforeOutput,
+  noRacksTakenForMany,
+  emptyReplicasLead,
   acksAllMeansLeader,
   voteForAShorterLog,
   secondVote,

@@ -38,7 +38,7 @@ export const alterConfig = defineOperation({
     ] as const)
     // Retention may delete records as soon as the request is sent.
     if (name === 'retention.bytes') {
-      for (const partition of topic.partitions) partition.startMax = Infinity
+      for (const partition of topic.partitions) partition.mayDelete(Infinity)
     }
     // The request names the topic, so it may hit a later topic with the same name.
     const over = name === 'retention.bytes' ? shadow.deletes(topic.name, Infinity) : () => {}

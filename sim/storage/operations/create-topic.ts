@@ -28,7 +28,8 @@ export const createTopic = defineOperation({
       ['segment.index.bytes', String(prng.pick([36, 200, 10_485_760]))],
     ])
     if (prng.chance(0.2)) configs.set('retention.bytes', String(prng.pick([0, 3_000, 20_000])))
-    if (prng.chance(0.1)) configs.set('retention.ms', String(prng.pick([0, 2_000, 10_000])))
+    if (prng.chance(shadow.hasOldTimestamps ? 0.7 : 0.1))
+      configs.set('retention.ms', String(prng.pick([0, 2_000, 10_000])))
     if (prng.chance(0.2)) configs.set('segment.ms', String(prng.pick([50, 1_000])))
     if (prng.chance(0.2)) configs.set('message.timestamp.type', 'LogAppendTime')
     if (prng.chance(0.1))

@@ -28,7 +28,7 @@ export const deleteRecords = defineOperation({
     if (target === null || target.topic.mayBeGone || target.partition.ackedEnd === 0) return null
     const { partition } = target
     const offset = prng.int(0, partition.ackedEnd)
-    partition.startMax = Math.max(partition.startMax, offset)
+    partition.mayDelete(offset)
     return { ...target, offset, over: shadow.deletes(target.topic.name, offset) }
   },
   build: ({ topic, index, offset }) => ({
