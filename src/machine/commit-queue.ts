@@ -97,10 +97,10 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
 
   /** Call it before the next change is applied. Returns what {@link resolve} must get. */
   takeResult(returned: unknown): unknown {
-    const { definition, state } = this.#applied
+    const { definition, state, rules } = this.#applied
     if (definition.copyResults === false) return returned
     if (definition.copyResults === undefined) this.#constants.learn(returned, state)
-    return copyResult(returned, this.#constants.known)
+    return copyResult(returned, this.#constants.known, rules.mayHoldInstances)
   }
 
   resolve(commit: Commit<Options>, result: unknown): void {

@@ -7,7 +7,7 @@
  * state is searched only for the first few objects with the same keys and booleans, and for the first
  * few values of each of their fields.
  */
-import { isObject, isPlain } from './encoding/copy-result.ts'
+import { isObject, isPlain, propertiesOf } from './encoding/copy-result.ts'
 import { nodeUtil } from './node-util.ts'
 
 const FEW = 8
@@ -40,7 +40,7 @@ export class Constants {
       removeHeld(parts, state)
       // The children come after their parents.
       for (const part of [...parts].toReversed())
-        if (Object.values(part).every((it) => !isObject(it) || this.known.has(it)))
+        if (childrenOf(part).every((it) => !isObject(it) || this.known.has(it)))
           this.known.add(part)
     } catch {
       // A getter or a proxy has thrown, which must not fail the commit.
@@ -49,7 +49,8 @@ export class Constants {
 
   /** Remembers an object and its children. True if one of them is unlike the earlier ones. */
   #note(object: object): boolean {
-    if (!isPlain(object) || this.known.has(object) || --this.#valuesLeft < 0) return false
+    const fields = propertiesOf(object) as Record<string, unknown> | null
+    if (fields === null || this.known.has(object) || --this.#valuesLeft < 0) return false
     if (Array.isArray(object)) {
       if ((this.#valuesLeft -= object.length) < 0) return false
       const shape = this.#shapeOf(-1 - object.length)
@@ -59,7 +60,6 @@ export class Constants {
       return isNew
     }
     // This runs for each commit, and `for...in` reads fields the fastest.
-    const fields = object as Record<string, unknown>
     let hash = 0
     for (const key in fields) {
       if (--this.#valuesLeft < 0) return false
@@ -88,12 +88,17 @@ export class Constants {
   }
 }
 
-/** The first plain objects and arrays of a result, the outer ones first. */
+function childrenOf(part: object): unknown[] {
+  return Object.values(propertiesOf(part) ?? part)
+}
+
+/** The first objects of a result that consist of their properties, the outer ones first. */
 function partsOf(result: object): Set<object> {
   const parts = new Set([result])
   for (const part of parts)
-    for (const child of Object.values(part) as unknown[])
-      if (isObject(child) && isPlain(child) && parts.size < VALUES_MAX) parts.add(child)
+    for (const child of childrenOf(part))
+      if (isObject(child) && propertiesOf(child) !== null && parts.size < VALUES_MAX)
+        parts.add(child)
   return parts
 }
 

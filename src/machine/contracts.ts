@@ -121,8 +121,8 @@ export interface MachineOptions<
   extends MachineVersion<State, Change, Result, Previous, Input>, HistoryOptions {
   /**
    * By default each result of `apply` is copied before the next change is applied, so that it shares
-   * nothing with the state: plain objects, arrays, Maps, Sets, Dates and bytes, but no instance of another
-   * class, and no constant. With true, only a frozen object counts as a constant, so the state is never
+   * nothing with the state: plain objects, arrays, Maps, Sets, Dates, bytes and instances of your classes,
+   * but none with private fields, and no constant. With true, only a frozen object counts as a constant, so the state is never
    * searched for others. With false, the caller gets the object itself.
    */
   readonly copyResults?: boolean | undefined

@@ -27,6 +27,7 @@ interface Encoding {
 export class GuardedRules extends Rules {
   override readonly fields: readonly string[]
   override readonly stateBytesMax: number
+  override readonly mayHoldInstances: boolean
   readonly #options: AnyVersion
   readonly #initial: Buffer
 
@@ -38,6 +39,7 @@ export class GuardedRules extends Rules {
   constructor(path: string, options: AnyVersion, isNewest: boolean) {
     super(path, guardedCodeOf(options))
     this.#options = options
+    this.mayHoldInstances = options.stateFormat !== undefined
     this.stateBytesMax = options.stateFormat === undefined ? JSON_BYTES_MAX : STATE_BYTES_MAX
     const initial = this.call('INVALID', 'create the initial state', () => this.code.initial())
     this.#initial = this.encodeState(initial, isNewest)

@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -53,6 +54,45 @@ test('a result that cannot be copied stays as it is', () => {
   revoke()
   new Constants().learn(proxy, {})
   expect(copyResult(proxy) === proxy).toBe(true)
+})
+
+test('a copied Error keeps its class, message and stack, and shares nothing with the state', () => {
+  class Refusal extends RangeError {}
+  const account = { cents: 5 }
+  const error = new Refusal('too little', { cause: account })
+  const constants = new Constants()
+  constants.learn(error, { account })
+  const copy = copyResult(error, constants.known) as Refusal
+  account.cents = 0
+  expect([copy instanceof Refusal, types.isNativeError(copy)]).toEqual([true, true])
+  expect([copy.message, copy.stack, copy.cause]).toEqual(['too little', error.stack, { cents: 5 }])
+})
+
+test('an instance stays as it is if a copy would not work, or if it can share nothing', () => {
+  const hidden = new WeakMap<object, number>()
+  class Private {
+    readonly list = []
+    readonly #cents = 1
+    get cents() {
+      return this.#cents
+    }
+  }
+  class Heir extends Private {}
+  class Compiled {
+    readonly list = []
+    constructor() {
+      hidden.set(this, 1)
+    }
+  }
+  class Status {
+    readonly name = 'paid'
+  }
+  const builtIns = [new URL('a:b'), /a/, new DOMException('a'), new Error('a')]
+  const frozen = Object.freeze(new Status())
+  for (const it of [new Private(), new Heir(), new Compiled(), frozen, ...builtIns])
+    expect(copyResult(it, undefined, true)).toBe(it)
+  const status = new Status()
+  expect(copyResult(status)).toBe(status)
 })
 
 test('a frozen result is copied only if a part of it can change', () => {

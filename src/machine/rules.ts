@@ -49,6 +49,8 @@ export class Rules {
   /** The names of the initial state's fields, as far as snapshots and fingerprints list them. */
   readonly fields: readonly string[] = []
   readonly stateBytesMax: number = STATE_BYTES_MAX
+  /** True if a program's own format may keep instances of classes in the state. */
+  readonly mayHoldInstances: boolean = false
   /** See {@link VersionCode.sharesCode}. */
   readonly sharesCode: boolean
   /** Null if a snapshot is encoded and decoded as a whole. */

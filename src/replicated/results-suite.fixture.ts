@@ -85,6 +85,33 @@ export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<v
     expect(await (await place.open({ apply, copyResults: true })).commit(-1)).toBe(invalid)
   },
 
+  async 'copies an instance of a class that holds a part of the state, or is one'(place) {
+    class Account {
+      cents = 100
+    }
+    class Receipt {
+      readonly account: Account
+      constructor(account: Account) {
+        this.account = account
+      }
+    }
+    const stateFormat = {
+      encode: ({ account }: Credit) => String(account.cents),
+      decode: (cents: Buffer) => ({ account: Object.assign(new Account(), { cents: +cents }) }),
+    }
+    const soldOut = Object.assign(new Error('sold out'), { codes: [409] })
+    const apply = (state: Credit, cents: number) =>
+      cents === 0 ? soldOut : new Receipt(CREDIT.apply(state, cents).account)
+    const initial = () => ({ account: new Account() })
+    const machine = await place.open({ initial, apply, stateFormat })
+    const expected = [90, 80, 70].map(
+      (cents) => new Receipt(Object.assign(new Account(), { cents })),
+    )
+    expect(await chargeAtOnce(machine)).toStrictEqual(expected)
+    expect(await balancesOf(machine.changes(RESULTS))).toEqual([90, 80, 70])
+    expect(await machine.commit(0)).toBe(soldOut)
+  },
+
   async 'gives readers the results of all versions, while it keeps all changes'(place) {
     const old = await place.open({ keepChangesMs: Infinity })
     await charge(old, 3)

@@ -1,6 +1,7 @@
 /** Copies what `apply` has returned, so that it shares no data with the state. */
 import { classOf, isRootPrototype } from '../../base/index.ts'
 import { nodeUtil } from '../node-util.ts'
+import { copyInstance, fieldsOfInstance, isCopyable } from './instances.ts'
 
 /**
  * A result up to this size is copied by recursion. A larger one may have cycles, or be too deep for
@@ -13,17 +14,25 @@ const FROZEN_DEPTH_MAX = 5
 let objectsLeft = 0
 /** What the running call of {@link copyResult} must not copy. */
 let kept: WeakSet<object> | undefined
+let mayBeInState = false
 
 /**
- * Copies plain objects, arrays, Maps, Sets, Dates and bytes. An instance of any other class stays as
- * it is, because a copy would lack its private fields. So do `constants`, and frozen objects, which the
- * caller may compare by identity.
+ * Copies plain objects, arrays, Maps, Sets, Dates, bytes, and instances that may share data with the
+ * state. One with private fields stays as it is, because a copy would lack them. So do `constants`, and
+ * frozen objects, which the caller may compare by identity.
+ *
+ * @param stateHasInstances the state's format can hold instances of classes
  */
-export function copyResult(result: unknown, constants?: WeakSet<object>): unknown {
+export function copyResult(
+  result: unknown,
+  constants?: WeakSet<object>,
+  stateHasInstances = false,
+): unknown {
   if (!isObject(result)) return result
   try {
     objectsLeft = SMALL_OBJECTS_MAX
     kept = constants
+    mayBeInState = stateHasInstances
     const copy = copySmall(result)
     return objectsLeft >= 0 ? copy : copyLarge(result)
   } catch {
@@ -58,8 +67,15 @@ function copyLarge(result: object): object {
 /** True if it is frozen at every depth. Freezing does not protect a Map, a Date or bytes. */
 function isImmutable(value: unknown, depthLeft = FROZEN_DEPTH_MAX): boolean {
   if (!isObject(value)) return true
-  if (depthLeft === 0 || !Object.isFrozen(value) || !isPlain(value)) return false
-  return Object.values(value).every((child) => isImmutable(child, depthLeft - 1))
+  if (depthLeft === 0 || !Object.isFrozen(value)) return false
+  const fields = propertiesOf(value)
+  return fields !== null && Object.values(fields).every((it) => isImmutable(it, depthLeft - 1))
+}
+
+/** The value itself if it is plain. Null if it has more data than its properties. */
+export function propertiesOf(value: object): object | null {
+  if (isPlain(value)) return value
+  return isCopyable(value) ? fieldsOfInstance(value) : null
 }
 
 /** True for an array, and for an object of no class. */
@@ -69,7 +85,7 @@ export function isPlain(value: object): boolean {
   return prototype === null || isRootPrototype(prototype)
 }
 
-/** Returns the value itself if it is no plain data, or a constant. */
+/** Returns the value itself if it is a constant, or if it needs or allows no copy. */
 function shallowCopy(value: object): object {
   if (kept?.has(value) || isImmutable(value)) return value
   if (Array.isArray(value)) return value.slice()
@@ -82,7 +98,12 @@ function shallowCopy(value: object): object {
   const name = classOf(value)
   if (name === 'Map' && types.isMap(value)) return new Map(value)
   if (name === 'Set' && types.isSet(value)) return new Set(value)
-  return name === 'Date' && types.isDate(value) ? new Date(value.getTime()) : value
+  if (name === 'Date' && types.isDate(value)) return new Date(value.getTime())
+  if (!isCopyable(value)) return value
+  const mayShare =
+    (mayBeInState && !types.isNativeError(value)) ||
+    Object.values(fieldsOfInstance(value)).some(isObject)
+  return mayShare ? copyInstance(value) : value
 }
 
 function replaceChildren(copy: object, copyOf: (value: object) => object): void {
@@ -101,7 +122,7 @@ function replaceChildren(copy: object, copyOf: (value: object) => object): void 
     }
   } else if (!ArrayBuffer.isView(copy)) {
     const fields = copy as Record<string, unknown>
-    for (const key in fields) {
+    for (const key in isPlain(copy) ? copy : fieldsOfInstance(copy)) {
       const child = fields[key]
       if (isObject(child)) fields[key] = copyOf(child)
     }

@@ -3,7 +3,7 @@ import { assert, present } from '../../base/index.ts'
 import { nextTurn, TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import { AppliedState } from '../applied-state.ts'
+import { AppliedState, NOT_APPLIED } from '../applied-state.ts'
 import { copyResult } from '../encoding/copy-result.ts'
 import { keepAll } from '../encoding/snapshot-data.ts'
 import { receivedWhole } from '../encoding/snapshot-decoder.ts'
@@ -72,7 +72,9 @@ export class Replay {
   apply(record: LogRecord): unknown {
     const { offset } = this.#machine.lastSnapshot
     if (offset > record.offset) this.#ahead.add(offset)
-    return copyResult(present(this.#applied, 'a replay seeks first').applyRecord(record))
+    const applied = present(this.#applied, 'a replay seeks first')
+    const result = applied.applyRecord(record)
+    return copyResult(result, undefined, result !== NOT_APPLIED && applied.rules.mayHoldInstances)
   }
 
   /** Rejects with DIVERGED if the snapshot at {@link end} has another state. */
