@@ -82,7 +82,12 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
   'warns that JSON leaves out a symbol': stores("property 'Symbol(a)'", () => ({
     [Symbol('a')]: 1,
   })),
-  "warns that JSON leaves out an array's property": stores("property 'index'", () => /a/.exec('a')),
+  "warns that JSON leaves out a match's properties": stores("property 'index'", () =>
+    /a/.exec('a'),
+  ),
+  'refuses a snapshot in JSON of an array that is used as a table': refuses("property 'ada'", () =>
+    Object.assign([], { ada: 5 }),
+  ),
   'warns that its own format leaves out a cache': stores(
     'Map',
     () => ({ cache: new Map([[1, new Cart()]]) }),

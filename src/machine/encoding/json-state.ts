@@ -7,7 +7,7 @@
  */
 import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import type { Loss } from './find-loss.ts'
-import { isGetter, leftOutOf, refusal } from './json-values.ts'
+import { isEntry, isGetter, leftOutOf, refusal } from './json-values.ts'
 import type { Path } from './json-values.ts'
 
 /** The longest string of a 64-bit V8. `JSON.parse` needs the whole text in one. */
@@ -145,8 +145,8 @@ export class JsonStateWriter {
     if ((isSampled || this.#inspectedCount < INSPECTED_VALUES) && length <= VALUES_PER_STEP) {
       this.#inspectedCount += length + 1
       for (const key of leftOutOf(value)) {
-        const isRefused = isGetter(value, key)
-        this.#noteLoss(`${isRefused ? 'getter' : 'property'} '${String(key)}'`, isRefused)
+        const kind = isGetter(value, key) ? 'getter' : 'property'
+        this.#noteLoss(`${kind} '${String(key)}'`, kind === 'getter' || isEntry(value, key))
       }
     }
     this.#levels.push(level)

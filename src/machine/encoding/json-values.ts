@@ -63,6 +63,17 @@ export function leftOutOf(value: object): Array<string | symbol> {
   })
 }
 
+/**
+ * For a key that JSON leaves out: true if `array[name] = …` has made it, so that it is data and no
+ * cache. The match of a regular expression has such keys too, which nobody has assigned.
+ */
+export function isEntry(value: object, key: string | symbol): boolean {
+  const isMatch = Object.hasOwn(value, 'index') && Object.hasOwn(value, 'input')
+  return (
+    typeof key === 'string' && Object.prototype.propertyIsEnumerable.call(value, key) && !isMatch
+  )
+}
+
 // It is several times faster than a property descriptor.
 const lookUpGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (
   this: object,
