@@ -52,14 +52,9 @@ export { decodeCopy, receiveSnapshot } from './encoding/snapshot-decoder.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { FrozenSnapshot } from './encoding/taken-snapshot.ts'
 export type { TakenSnapshot } from './encoding/taken-snapshot.ts'
-export {
-  checksumInSteps,
-  decodeFingerprint,
-  encodeFingerprint,
-  missingFields,
-  RUNNING,
-} from './fingerprint.ts'
+export { decodeFingerprint, encodeFingerprint, missingFields, RUNNING } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
+export { FingerprintTimer } from './fingerprint-timer.ts'
 export {
   ANY_OFFSET,
   encodeUpgrade,

@@ -44,21 +44,31 @@ function it(
   )
 }
 
-it('edited rules fail the check beside a running instance, and open with an error', async (place) => {
-  await place.running(V1)
+it('edited rules neither pass the check nor open beside a running instance', async (place) => {
+  const shop = await place.running(V1)
   await place.check(V1)
   await expectRefusal(place.check(EDITED), 'DIVERGED', /offset 1.*a running instance/)
-  const edited = await place.open(EDITED)
-  expect([place.events, await edited.readers()]).toMatchObject([[DIFFERS], []])
-  await edited.close()
-  await expectRefusal(place.check(EDITED), 'DIVERGED', /a running instance/)
+  await expectRefusal(place.open(EDITED), 'DIVERGED', /offset 1.*a running instance/)
+  expect([await shop.commit(300), await shop.readers()]).toEqual([false, []])
   expect(await run(place, V1)).toEqual({ paid: [] })
+})
+
+it('a rollback beside edited rules that have run alone opens with acceptDifference', async (place) => {
+  await run(place, V1, 50)
+  const edited = await place.running(EDITED)
+  await expectRefusal(place.open(V1), 'DIVERGED', /a running instance.*acceptDifference/)
+  await edited.close()
+  await run(place, { ...V1, acceptDifference: true })
+  expect(await run(place, V1)).toEqual({ paid: [50] })
 })
 
 for (const fate of ['has closed', 'still runs']) {
   it(`a rollback opens, and a snapshot ends its dispute, if the old instance ${fate}`, async (place, world) => {
+    // Until a change shows the difference, nothing can refuse the edited rules.
+    const edited = await place.open(EDITED)
     const old = await place.running(V1)
-    await run(place, EDITED, 5)
+    await edited.commit(5)
+    await edited.close()
     await (fate === 'has closed' ? old.sync().then(() => old.close()) : world.sleep(TEN_SECONDS))
     // The bad release restarts once more, which must not replace the others' fingerprints.
     await run(place, EDITED)
@@ -100,7 +110,7 @@ it('edited rules stay refused if they agree only with a successor of the closed 
   })
   await run(place, keepLast(400), 450)
   await place.running(keepLast(400))
-  await expectRefusal(place.open(keepLast(500)), 'DIVERGED', /offset 1.*clean close/)
+  await expectRefusal(place.open(keepLast(500)), 'DIVERGED', /offset 1.*an earlier run/)
 })
 
 it('a replay that may yet be refused takes no snapshot', async (place) => {

@@ -188,7 +188,11 @@ export const VERSION_STORIES: Stories = {
 
   async 'refuses changed rules also if the program names no version'(place) {
     await run(place, UNNAMED, 400)
-    await expectRefusal(place.open({ ...UNNAMED, apply: payUpTo(500) }), 'DIVERGED', /clean close/)
+    await expectRefusal(
+      place.open({ ...UNNAMED, apply: payUpTo(500) }),
+      'DIVERGED',
+      /an earlier run/,
+    )
     expect(await run(place, UNNAMED)).toEqual({ paid: [] })
   },
 

@@ -11,6 +11,7 @@ import { SLIP_STORIES } from './slips-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from './snapshot-suite.fixture.ts'
 import {
   expectRefusal,
+  payUpTo,
   ROLLING_STORIES,
   run,
   V1,
@@ -136,6 +137,15 @@ describe('an embedded state machine', () => {
     await expectRefusal(place.open(alone), 'INVALID', /needs version 1/)
     await run(place, V2)
     expect(await run(place, alone)).toEqual({ paid: [50, 400], points: 1 })
+  })
+
+  it('refuses edited rules after a program that was killed', async (place, world) => {
+    await (await place.open(V1)).commit(300)
+    await world.sleep(6000)
+    place.process.kill()
+    const next = onDisk(world, 'embedded')
+    await expectRefusal(next.open({ ...V1, apply: payUpTo(500) }), 'DIVERGED', /offset 1/)
+    expect(await run(next, V1)).toEqual({ paid: [] })
   })
 
   it('writes one file for its fingerprint', async (place) => {

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { ask, grant } from '../../../test/harness/rights/requests.ts'
 import { encodeUpgrade } from '../../machine/index.ts'
 import { inWorld } from '../../queue/queue-world.fixture.ts'
-import { Fingerprinter } from '../fingerprinter.ts'
+import { FingerprintTimer } from '../../machine/index.ts'
 import { allOf, fill, lettersOf } from '../history-suite.fixture.ts'
 import { ReadOnlyMachine, ReplicatedLog, ReplicatedMachine } from '../index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from '../log-world.fixture.ts'
@@ -36,7 +36,7 @@ test(
     expect((await world.client().metadata(['log.meta'])).topics[0]?.partitions).toEqual([])
     const list = await world.openList({ exclusive: true, keepChangesMs: Infinity })
     // So the writer leaves no fingerprint meanwhile.
-    vi.spyOn(Fingerprinter.prototype, 'applied').mockReturnValue()
+    vi.spyOn(FingerprintTimer.prototype, 'applied').mockReturnValue()
     await fill(list, 'a')
     const before = await metaEndsOf(world)
     const log = await ReplicatedLog.open(world.client(), 'log', { readOnly: true, exclusive: true })
