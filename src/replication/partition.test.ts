@@ -226,8 +226,8 @@ describe('a partition', () => {
     const waiting = pending.waitForAll(io.clock, 5_000)
     partition.makeLeader({ ...assignment, leaderEpoch: 4 }, partition.policy, env)
     expect(codes).toEqual([])
-    const { telemetry } = io
-    const options = { leaderId: 2, leaderEpoch: 5, telemetry }
+    const { clock, telemetry } = io
+    const options = { leaderId: 2, leaderEpoch: 5, clock, telemetry }
     partition.makeFollower(options, partition.policy, () => {})
     await waiting
     expect(codes).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER])
@@ -254,8 +254,8 @@ describe('a partition', () => {
     partition.append(batchOf('a'), -1)
     partition.makeLeader({ ...alone, leaderEpoch: 4 }, partition.policy, env)
     expect(partition.log.latestEpoch).toBe(4)
-    const { telemetry } = io
-    const options = { leaderId: 2, leaderEpoch: 5, telemetry }
+    const { clock, telemetry } = io
+    const options = { leaderId: 2, leaderEpoch: 5, clock, telemetry }
     partition.makeFollower(options, partition.policy, () => {})
     await partition.follower?.pendingLogOperation
     expect(partition.log.latestEpoch).toBe(3)
@@ -271,8 +271,8 @@ describe('a partition', () => {
     for (const value of ['a', 'b', 'c']) partition.append(batchOf(value), -1)
     expect(partition.highWatermark).toBe(3)
     const { policy } = partition
-    const { telemetry } = io
-    const options = { leaderId: 2, leaderEpoch: 4, telemetry }
+    const { clock, telemetry } = io
+    const options = { leaderId: 2, leaderEpoch: 4, clock, telemetry }
     partition.makeFollower(options, policy, () => {})
     await partition.follower?.pendingLogOperation
     isFull = true

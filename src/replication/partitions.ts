@@ -571,7 +571,7 @@ export class Partitions {
   }
 
   #assignRole(partition: Partition, image: PartitionImage, policy: EffectiveTopicConfig): void {
-    const { nodeId, telemetry } = this.#options
+    const { nodeId, clock, telemetry } = this.#options
     const { leader, leaderEpoch } = image
     partition.replica.hasPeers = image.replicas.length > 1
     if (partition.replica.hasPeers) partition.logEndAtOpen = null
@@ -590,7 +590,7 @@ export class Partitions {
       // An unclean election means that the loss of the missing records was accepted.
       if (image.leaderRecovering) this.#clearLossMarker(partition.replica)
       const listeners = { onCaughtUp: this.#onCaughtUp, onDiskFull: this.#onDiskFull }
-      const options = { leaderId: leader, leaderEpoch, telemetry, ...listeners }
+      const options = { leaderId: leader, leaderEpoch, clock, telemetry, ...listeners }
       partition.makeFollower(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }

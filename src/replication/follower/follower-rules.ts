@@ -1,5 +1,6 @@
 /** How a follower reacts to fetch responses. Pure (AbstractFetcherThread in Apache Kafka). */
 import { errorCodes } from '../../protocol/index.ts'
+import { wholeBatches } from '../../records/index.ts'
 
 /** Where an epoch ends in the follower's log, as PartitionLog.epochEndOffset returns it. */
 export interface LocalEpochEnd {
@@ -84,4 +85,14 @@ export function actionForOutOfRange(local: LogRange, leader: LogRange): OutOfRan
   if (leader.logStart > local.logEnd)
     return { kind: 'truncateFullyAndStartAt', offset: leader.logStart }
   return { kind: 'none' }
+}
+
+/** True if compaction has removed a record between `offset` and the end of these batches. */
+export function hasGaps(records: Buffer, offset: number): boolean {
+  let expectedEnd = offset
+  for (const { baseOffset, lastOffsetDelta, recordCount } of wholeBatches(records)) {
+    expectedEnd += recordCount
+    if (baseOffset + lastOffsetDelta >= expectedEnd) return true
+  }
+  return false
 }

@@ -17,6 +17,9 @@ import type { FetcherAction } from './follower.ts'
 import { LocalReplica } from '../local-replica.ts'
 
 const io = nodeIo({ telemetry: { level: 'error', write: (line) => console.error(line) } })
+/** The records of these tests have the timestamp 1. */
+const clock = { wallMs: () => 1 }
+const { telemetry } = io
 const cleanups: Array<() => Promise<void>> = []
 afterEach(async () => {
   vi.restoreAllMocks()
@@ -39,8 +42,7 @@ async function makeFollower(topic = 't'): Promise<Follower> {
   })
   const topicId = randomUuid((size) => io.entropy.randomBytes(size))
   const replica = new LocalReplica(await logs.openOrCreate(topic, 0, topicId, policy.log), topicId)
-  const { telemetry } = io
-  const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, telemetry })
+  const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, clock, telemetry })
   await follower.pendingLogOperation
   return follower
 }
@@ -197,7 +199,7 @@ test.each([
       await first.pendingLogOperation
     }
     first.stop()
-    const second = new Follower(replica, { leaderId, leaderEpoch: 4, telemetry: io.telemetry })
+    const second = new Follower(replica, { leaderId, leaderEpoch: 4, clock, telemetry })
     await second.pendingLogOperation
     expect(second.fetchPosition().fetchOffset).toBe(fetchOffset)
   },
@@ -211,7 +213,7 @@ test('a follower keeps a compacted log that one fetch has copied completely when
   take(first, recordsFrom(1), 1)
   await first.pendingLogOperation
   first.stop()
-  const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, telemetry: io.telemetry })
+  const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, clock, telemetry })
   await second.pendingLogOperation
   expect(second.fetchPosition().fetchOffset).toBe(LOG_END)
 })
@@ -254,7 +256,7 @@ test('a follower that is still copying flushes before its first fetch from a new
   take(first, recordsFrom(0).subarray(0, -1))
   first.stop()
   expect([replica.log.logEnd, replica.log.durableEnd]).toEqual([9, 0])
-  const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, telemetry: io.telemetry })
+  const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, clock, telemetry })
   await second.pendingLogOperation
   expect(replica.log.durableEnd).toBe(9)
 })
@@ -283,3 +285,36 @@ test('a follower of the share state flushes the newer records before it deletes 
   take(follower, Buffer.alloc(0), 3)
   expect(await durableAtDeletion).toBe(9)
 })
+
+const HOUR_MS = 3_600_000
+
+test.each([
+  ['a gap follows old records', 0, { ageMs: 25 * HOUR_MS, next: 9 }],
+  ['a gap follows recent records', LOG_END, { ageMs: HOUR_MS, next: 9 }],
+  ['old records go on without a gap', LOG_END, { ageMs: 25 * HOUR_MS, next: 3 }],
+])(
+  'after a restart during the copy of a compacted log, where %s, a follower goes on at offset %d',
+  async (_, fetchOffset, { ageMs, next }) => {
+    const first = await makeFollower()
+    const { log, topicId } = first.replica
+    log.configure({ ...log.config, cleanupCompact: true })
+    take(first, batches[0]?.buffer as Buffer)
+    first.stop()
+    const options = { leaderId: 5, leaderEpoch: 4, clock: { wallMs: () => ageMs }, telemetry }
+    const second = new Follower(new LocalReplica(log, topicId), options)
+    const answer = async (records: Buffer): Promise<void> => {
+      await second.pendingLogOperation
+      take(second, records)
+      await second.pendingLogOperation
+    }
+    await answer(recordsFrom(next))
+    if (log.logEnd === 3) await answer(recordsFrom(next))
+    expect(second.fetchPosition().fetchOffset).toBe(fetchOffset)
+
+    // The new copy is from one leader, so its gaps hide nothing.
+    if (fetchOffset > 0) return
+    await answer(batches[0]?.buffer as Buffer)
+    await answer(recordsFrom(next))
+    expect(log.logEnd).toBe(LOG_END)
+  },
+)

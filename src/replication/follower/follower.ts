@@ -4,15 +4,16 @@
  * the fetcher sends the requests.
  */
 import { assert, readInt64 } from '../../base/index.ts'
-import type { Telemetry } from '../../io/index.ts'
+import type { Clock, Telemetry } from '../../io/index.ts'
 import { copyToQuarantineDir, isDiskFull, LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
-import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/index.ts'
+import { BATCH_PREFIX_SIZE, verifyBatch } from '../../records/index.ts'
 import {
   actionForError,
   actionForOutOfRange,
+  hasGaps,
   mustResetEmptyLog,
   truncationOffset,
 } from './follower-rules.ts'
@@ -47,6 +48,7 @@ export type FetcherAction = 'ok' | 'busy' | 'failed' | FetchErrorAction
 export interface FollowerOptions {
   readonly leaderId: number
   readonly leaderEpoch: number
+  readonly clock: Pick<Clock, 'wallMs'>
   readonly telemetry: Telemetry
   /** Called once, at the first response without records after reaching the high watermark. */
   readonly onCaughtUp?: (replica: LocalReplica) => void
@@ -86,6 +88,7 @@ export class Follower {
   listener: FollowerListener | null = null
   /** The leader's high watermark in the last response; -1 before the first response. */
   #leaderHighWatermark = -1
+  readonly #clock: FollowerOptions['clock']
   readonly #telemetry: Telemetry
   #pendingLogOperation: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
@@ -97,12 +100,15 @@ export class Follower {
   #deletionCount = 0
   /** True if the last response led to a deletion instead of an append. */
   #deletesFirst = false
+  /** Until this wall-clock time, no leader can have removed a tombstone that this log lacks. */
+  #tombstonesStayUntilMs = -Infinity
 
   constructor(replica: LocalReplica, options: FollowerOptions) {
     this.replica = replica
     this.leaderId = options.leaderId
     this.leaderEpoch = options.leaderEpoch
     this.flushKind = flushKindOf(replica)
+    this.#clock = options.clock
     this.#telemetry = options.telemetry
     this.#onCaughtUp = options.onCaughtUp
     this.#onDiskFull = options.onDiskFull
@@ -299,6 +305,7 @@ export class Follower {
       if (this.#startsInsideFirstBatch(records)) {
         return this.#resetLogToFirstBatch(Buffer.from(records), highWatermark, logStartOffset)
       }
+      if (!isEmpty && this.#mayMissTombstone(records, highWatermark)) return this.#resetIfOld()
       let result: FollowerAppendResult
       try {
         result = log.appendFollower(records, highWatermark, this.leaderEpoch)
@@ -318,6 +325,40 @@ export class Follower {
     }
     this.#updateOffsetsFromLeader(highWatermark, logStartOffset, sizeBytes)
     return this.#flushOnceCaughtUp(wasBehind, highWatermark)
+  }
+
+  /**
+   * True if a gap in the fetched batches may have held a tombstone or a marker for a record of this
+   * log. Leaders keep those for a replica that is away. But they have not kept them for one that
+   * was added later or got a new disk, and after a restart it no longer knows that it is new.
+   */
+  #mayMissTombstone(records: Buffer, highWatermark: number): boolean {
+    const { log, initialSyncLeaderId } = this.replica
+    if (!log.config.cleanupCompact || log.logEnd >= highWatermark) return false
+    if (initialSyncLeaderId === this.leaderId) return false
+    return this.#clock.wallMs() >= this.#tombstonesStayUntilMs && hasGaps(records, log.logEnd)
+  }
+
+  /**
+   * Empties the log, unless its newest record is so young that every later tombstone must still be
+   * there. Half of `delete.retention.ms` is the margin for the clocks of producers.
+   */
+  #resetIfOld(): FetcherAction {
+    const { log, name } = this.replica
+    const reset = async (): Promise<void> => {
+      const newest = await log.offsetOfMaxTimestamp().catch((error: unknown) => {
+        if (error instanceof LogError && error.code === 'UNREADABLE') return null
+        throw error
+      })
+      const newestMs = newest?.timestampMs ?? -Infinity
+      this.#tombstonesStayUntilMs = newestMs + log.config.deleteRetentionMs / 2
+      if (this.#isStopped || this.#clock.wallMs() < this.#tombstonesStayUntilMs) return
+      const { logStart } = log
+      const message = `${name} is copied again from offset ${logStart}: its leader has compacted records that this replica lacks, and may have removed tombstones among them`
+      await this.#truncate(message, logStart, () => log.truncateFully(logStart))
+    }
+    this.#pauseUntil(reset())
+    return 'busy'
   }
 
   /**
@@ -383,9 +424,7 @@ export class Follower {
     const { replica } = this
     // The leader compacts only committed records, so a follower that keeps up copies no gaps.
     if (offset >= highWatermark || !replica.log.config.cleanupCompact) return
-    let recordCount = 0
-    for (const header of wholeBatches(records)) recordCount += header.recordCount
-    if (recordCount === replica.log.logEnd - offset) return
+    if (!hasGaps(records, offset)) return
     replica.highWatermarkAtLastCompactedFetch = Math.max(
       replica.highWatermarkAtLastCompactedFetch,
       highWatermark,
@@ -502,28 +541,31 @@ export class Follower {
     })
   }
 
-  /** Pauses fetching while `truncate` runs, and logs `message` when it has succeeded. */
+  /** Pauses fetching while `truncate` runs. */
   #runTruncation(message: string, offset: number, truncate: () => Promise<void>): void {
+    this.#pauseUntil(this.#truncate(message, offset, truncate))
+  }
+
+  /** Logs `message` when `truncate` has succeeded. */
+  #truncate(message: string, offset: number, truncate: () => Promise<void>): Promise<void> {
     const { replica } = this
     const { logStart, logEnd, sizeBytes } = replica.log
     const { highWatermark } = replica
-    this.#pauseUntil(
-      truncate().then(() => {
-        replica.resetHighWatermark()
-        // A new replica only moves its empty log to the leader's start.
-        const hasCut = logStart < logEnd || replica.log.logEnd < logEnd
-        const level = hasCut && offset < highWatermark ? 'warn' : 'info'
-        this.#telemetry.log(level, 'log.truncated', message, {
-          partition: replica.name,
-          leader: this.leaderId,
-          epoch: this.leaderEpoch,
-          offset,
-          records: hasCut ? logEnd - offset : 0,
-          bytes: hasCut ? sizeBytes - replica.log.sizeBytes : 0,
-          highWatermark,
-        })
-      }),
-    )
+    return truncate().then(() => {
+      replica.resetHighWatermark()
+      // A new replica only moves its empty log to the leader's start.
+      const hasCut = logStart < logEnd || replica.log.logEnd < logEnd
+      const level = hasCut && offset < highWatermark ? 'warn' : 'info'
+      this.#telemetry.log(level, 'log.truncated', message, {
+        partition: replica.name,
+        leader: this.leaderId,
+        epoch: this.leaderEpoch,
+        offset,
+        records: hasCut ? logEnd - offset : 0,
+        bytes: hasCut ? sizeBytes - replica.log.sizeBytes : 0,
+        highWatermark,
+      })
+    })
   }
 
   #pauseUntil(operation: Promise<void>): void {
