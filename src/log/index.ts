@@ -72,6 +72,7 @@ export {
   closeLog,
 } from './maintenance.ts'
 export { PartitionLog } from './partition-log.ts'
+export { RetentionClock } from './retention-clock.ts'
 export type { FetchBatches } from './damage/replacement.ts'
 // `CutTail` describes the torn or corrupt end of a log that recovery truncated.
 export type {

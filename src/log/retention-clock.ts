@@ -66,7 +66,12 @@ export class RetentionClock {
    * have been set before them.
    */
   nowMsForDeadline(waitMs: number): number {
-    const { nowMs, clockJumpMs } = this.now()
+    return this.#clock.wallMs() - this.recentJumpMs(waitMs)
+  }
+
+  /** How far the wall clock has jumped ahead in the last `waitMs`. A jump dates from the first call that sees it. */
+  recentJumpMs(waitMs: number): number {
+    const { clockJumpMs } = this.now()
     const atMs = this.#clock.monotonicMs()
     if (Math.abs(clockJumpMs - (this.#jumps.at(-1)?.clockJumpMs ?? 0)) > DRIFT_TOLERANCE_MS) {
       this.#jumps.push({ atMs, clockJumpMs })
@@ -74,6 +79,6 @@ export class RetentionClock {
     }
     const jumpBeforeWaitMs =
       this.#jumps.findLast((jump) => atMs - jump.atMs >= waitMs)?.clockJumpMs ?? 0
-    return nowMs - Math.max(0, clockJumpMs - jumpBeforeWaitMs)
+    return Math.max(0, clockJumpMs - jumpBeforeWaitMs)
   }
 }

@@ -8,6 +8,7 @@ import { shareCoordinator, shareStateConfig } from '../coordinators/share-state/
 import type { ShareStateOptions } from '../coordinators/share-state/index.ts'
 import { transactionConfig, transactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { MarkerJob } from '../coordinators/transactions/index.ts'
+import { RetentionClock } from '../log/index.ts'
 import { coordinatorTopics, isRestoring, TRANSACTION_VERSION } from '../metadata/index.ts'
 import type { CoordinatorTopic } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
@@ -36,10 +37,12 @@ export function makeCoordinators(
   const { io, metadata } = core
   const { settings } = core.config
   const level = (): number => metadata.image.features.level(TRANSACTION_VERSION)
+  const retentionClock = new RetentionClock(io.storageClock ?? io.clock)
+  const recentJumpMs = (waitMs: number): number => retentionClock.recentJumpMs(waitMs)
   const named = {
     groups: groupCoordinator({
       ...optionsFor(core, partitions, coordinatorTopics.group),
-      config: groupConfig(metadata),
+      config: groupConfig(metadata, recentJumpMs),
       commitTimeoutMs: settings.get('offsets.commit.timeout.ms'),
       codec: CODECS[settings.get('offsets.topic.compression.codec')] ?? 'uncompressed',
       entropy: io.entropy,
@@ -48,7 +51,7 @@ export function makeCoordinators(
     }),
     transactions: transactionCoordinator({
       ...optionsFor(core, partitions, coordinatorTopics['transactional id']),
-      config: transactionConfig(settings, level),
+      config: transactionConfig(settings, level, recentJumpMs),
       commitTimeoutMs: TRANSACTION_COMMIT_TIMEOUT_MS,
       codec: 'uncompressed',
       nextProducerId: () => producerIds.next(),

@@ -20,6 +20,8 @@ export interface GroupConfig {
   readonly offsetsRetentionMs: number
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number
+  /** How far the wall clock has jumped ahead in the last `waitMs`. Nothing ages by such a jump. */
+  readonly recentJumpMs: (waitMs: number) => number
   /** A group's settings as they are now. */
   readonly settingsOf: (groupId: string) => GroupSettings
   /** The level that the cluster has now. */
@@ -36,7 +38,10 @@ interface Cluster {
   readonly settings: BrokerSettings
 }
 
-export function groupConfig(cluster: Cluster): GroupConfig {
+export function groupConfig(
+  cluster: Cluster,
+  recentJumpMs: GroupConfig['recentJumpMs'] = () => 0,
+): GroupConfig {
   const { settings } = cluster
   return {
     sessionTimeoutMsMin: settings.get('group.min.session.timeout.ms'),
@@ -46,6 +51,7 @@ export function groupConfig(cluster: Cluster): GroupConfig {
     offsetMetadataLengthMax: settings.get('offset.metadata.max.bytes'),
     offsetsRetentionMs: settings.get('offsets.retention.minutes') * 60_000,
     offsetsRetentionCheckIntervalMs: settings.get('offsets.retention.check.interval.ms'),
+    recentJumpMs,
     settingsOf: (groupId) => groupSettings(cluster.image, cluster.settings, groupId),
     featureLevel: (feature) => cluster.image.features.level(feature),
     image: () => cluster.image,

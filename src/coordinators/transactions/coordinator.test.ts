@@ -50,6 +50,7 @@ class Bench {
         expiryCheckIntervalMs: HOUR_MS,
         leaderWaitMs: 100,
         level: () => level,
+        recentJumpMs: () => 0,
       },
       commitTimeoutMs: 5_000,
       codec: 'uncompressed',

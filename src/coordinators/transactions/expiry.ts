@@ -44,10 +44,11 @@ export function scheduleExpiry(step: TransactionStep): void {
 }
 
 function onExpireIds(step: TransactionStep): void {
+  const { idExpirationMs } = step.config
+  const nowMs = step.nowMs - step.config.recentJumpMs(idExpirationMs)
   for (const [id, txn] of step.state.metadataById) {
     if (txn.state === 'Ongoing' || isPrepared(txn)) continue
-    if (step.nowMs - txn.updateMs >= step.config.idExpirationMs)
-      step.append(transactionTombstone(id))
+    if (nowMs - txn.updateMs >= idExpirationMs) step.append(transactionTombstone(id))
   }
   step.isDivisible = true
   const count = step.records.length

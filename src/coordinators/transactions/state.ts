@@ -27,11 +27,14 @@ export interface TransactionConfig {
   readonly leaderWaitMs: number
   /** The cluster's current `transaction.version`. */
   level(): number
+  /** How far the wall clock has jumped ahead in the last `waitMs`. Nothing ages by such a jump. */
+  recentJumpMs(waitMs: number): number
 }
 
 export function transactionConfig(
   settings: BrokerSettings,
   level: () => number,
+  recentJumpMs: (waitMs: number) => number,
 ): TransactionConfig {
   return {
     timeoutMsMax: settings.get('transaction.max.timeout.ms'),
@@ -44,6 +47,7 @@ export function transactionConfig(
     ),
     leaderWaitMs: settings.get('add.partitions.to.txn.retry.backoff.max.ms'),
     level,
+    recentJumpMs,
   }
 }
 

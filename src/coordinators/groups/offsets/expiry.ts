@@ -18,9 +18,11 @@ export function scheduleExpiry(step: GroupStep): void {
 function expire(step: GroupStep): void {
   if (step.config.settings().get('retention.suspended')) return scheduleExpiry(step)
   step.isDivisible = true
+  const nowMs = step.nowMs - step.config.recentJumpMs(step.config.offsetsRetentionMs)
   for (const groupId of new Set(step.state.ids())) {
     const group = findGroup(step, groupId)
-    if (group !== null && expireOffsets(step, groupId, group) && group.mayExpire) group.delete()
+    if (group !== null && expireOffsets(step, groupId, group, nowMs) && group.mayExpire)
+      group.delete()
   }
   if (step.records.length > 0) {
     const message = `Deleted ${step.records.length} expired offsets and empty groups`
@@ -31,7 +33,7 @@ function expire(step: GroupStep): void {
 }
 
 /** @returns true when the group has no offset left */
-function expireOffsets(step: GroupStep, groupId: string, group: GroupView): boolean {
+function expireOffsets(step: GroupStep, groupId: string, group: GroupView, nowMs: number): boolean {
   const { offsets } = step.state
   const committed = offsets.committed.get(groupId)
   const isInTransaction = offsets.hasOpenTransaction(groupId)
@@ -44,7 +46,7 @@ function expireOffsets(step: GroupStep, groupId: string, group: GroupView): bool
     for (const [partition, stored] of partitions) {
       const mayExpire = !isRead && !offsets.isPending(groupId, topic, partition)
       const sinceMs = start === 'commit' ? stored.commitTimestampMs : start
-      if (mayExpire && isExpired(step, stored, sinceMs)) {
+      if (mayExpire && isExpired(step, stored, sinceMs, nowMs)) {
         step.append(offsetTombstone(groupId, topic, partition))
       } else isEmptied = false
     }
@@ -52,8 +54,12 @@ function expireOffsets(step: GroupStep, groupId: string, group: GroupView): bool
   return isEmptied && !isInTransaction
 }
 
-function isExpired(step: GroupStep, stored: StoredOffset, sinceMs: number): boolean {
-  const { nowMs, config } = step
+function isExpired(
+  { config }: GroupStep,
+  stored: StoredOffset,
+  sinceMs: number,
+  nowMs: number,
+): boolean {
   // A group could not use its offsets while they lay in a backup.
   const restoredMs = config.settings().get('backup.restored.at.ms')
   if (restoredMs > 0 && nowMs - restoredMs < config.offsetsRetentionMs) return false
