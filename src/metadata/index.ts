@@ -47,6 +47,7 @@ export {
   assuredMinIsr,
   defaultMinIsr,
   defaultMinIsrOfTopic,
+  expectedBrokerCount,
   fewerReplicasWarning,
   minIsrOf,
   withReplicaDefaults,

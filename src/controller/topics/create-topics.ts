@@ -10,6 +10,7 @@ import {
   coordinatorTopics,
   defaultMinIsr,
   describeTopicConfigs,
+  expectedBrokerCount,
   fewerReplicasWarning,
   conflictingTopicConfigs,
   joinWarnings,
@@ -66,7 +67,8 @@ export function createTopics(
   given: ControllerContext,
   { admit }: Pick<RequestInfo, 'admit'> = {},
 ): Decision<Response> {
-  const context = { ...given, broker: settingsForNewTopics(image.cluster, given.broker) }
+  const broker = settingsForNewTopics(image.cluster, given.broker, given.voterIds.length)
+  const context = { ...given, broker }
   const { unique, repeated } = splitRepeated(request.topics, ({ name }) => name)
   const twice = { code: errorCodes.INVALID_REQUEST, message: 'The topic is named more than once' }
   const answers: TopicResponse[] = repeated.map(({ name }) => refuse(name, twice))
@@ -167,7 +169,7 @@ function assignmentsOf(
   image: MetadataImage,
   topic: Creatable,
   allowance: PartitionAllowance,
-  { broker, random }: ControllerContext,
+  { broker, random, voterIds }: ControllerContext,
 ): Assignments {
   if (topic.assignments.length > 0) return manualAssignments(image, topic, allowance)
   if (topic.replicationFactor < DEFAULT || topic.replicationFactor === 0) {
@@ -187,7 +189,13 @@ function assignmentsOf(
   const error = allowance.refusalOf(topic.name, partitionCount)
   if (error !== null) return { ok: false, error }
   const followsBrokers = takesDefaultReplicas(topic) && !broker.isSet('default.replication.factor')
-  return placeAssignments(image.cluster, partitionCount, replicationFactor, random, followsBrokers)
+  const { cluster } = image
+  const expected = expectedBrokerCount(broker, voterIds.length)
+  if (followsBrokers && cluster.brokers.size < Math.min(expected, replicationFactor)) {
+    const message = `Cannot give the topic its ${replicationFactor} replicas: the cluster has ${voterIds.length} voters, but only ${cluster.brokers.size} broker(s) so far. Start the missing brokers. If there are no more, set offsets.topic.replication.factor=${Math.max(1, cluster.brokers.size)} on all nodes`
+    return { ok: false, error: { code: errorCodes.INVALID_REPLICATION_FACTOR, message } }
+  }
+  return placeAssignments(cluster, partitionCount, replicationFactor, random, followsBrokers)
 }
 
 function manualAssignments(

@@ -2,7 +2,12 @@
  * Replicas of new partitions: explicit assignments, placement, and the records that create them.
  */
 import type { Uuid } from '../../base/index.ts'
-import { COORDINATOR_TOPICS, partitionRecord, withReplicaDefaults } from '../../metadata/index.ts'
+import {
+  COORDINATOR_TOPICS,
+  partitionRecord,
+  expectedBrokerCount,
+  withReplicaDefaults,
+} from '../../metadata/index.ts'
 import type {
   BrokerImage,
   BrokerSettings,
@@ -26,12 +31,18 @@ function refuse(code: number, message: string): Assignments {
   return { ok: false, error: { code, message } }
 }
 
-/** The settings with the defaults that follow the registered brokers. Cordoned ones do not count. */
+/**
+ * The settings with the defaults that follow the registered brokers. Cordoned ones do not count.
+ * Those that are expected do, so that a topic is refused until they have registered.
+ */
 export function settingsForNewTopics(
   { brokers }: ClusterImage,
   settings: BrokerSettings,
+  voterCount = 1,
 ): BrokerSettings {
-  return withReplicaDefaults(settings, [...brokers.values()].filter((it) => !isCordoned(it)).length)
+  const missing = Math.max(0, expectedBrokerCount(settings, voterCount) - brokers.size)
+  const usable = [...brokers.values()].filter((it) => !isCordoned(it)).length
+  return withReplicaDefaults(settings, usable + missing)
 }
 
 /**

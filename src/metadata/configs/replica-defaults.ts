@@ -40,6 +40,16 @@ export function assuredMinIsr(configured: number | null): number {
   return configured ?? 1
 }
 
+/**
+ * How many brokers a cluster needs before it creates topics by its defaults. Several voters show
+ * that it is meant to survive a failure, and a topic keeps the replicas that it gets at first. A
+ * lower `offsets.topic.replication.factor` says that it has fewer brokers on purpose.
+ */
+export function expectedBrokerCount(settings: BrokerSettings, voterCount: number): number {
+  const key = 'offsets.topic.replication.factor'
+  return Math.min(voterCount, DEFAULT_REPLICAS, settings.isSet(key) ? settings.get(key) : Infinity)
+}
+
 /** The settings with the defaults of a cluster in which this many brokers take replicas. */
 export function withReplicaDefaults(settings: BrokerSettings, brokerCount: number): BrokerSettings {
   const upTo = (limit: number): number => Math.max(1, Math.min(brokerCount, limit))

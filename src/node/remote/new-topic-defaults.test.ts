@@ -96,6 +96,22 @@ test(
 )
 
 test(
+  'no topic is created until the third of three voters has started, and the refusal says why',
+  inCluster(async (cluster) => {
+    await cluster.start([1, 2])
+    await expect(cluster.useTopics()).rejects.toThrow('Start the missing brokers')
+    await cluster.sleep(1_000)
+    expect([...cluster.node(1).running.metadata.image.topics]).toEqual([])
+    expect(cluster.log).toContainEqual(
+      expect.stringMatching(/topic.not_created.*__consumer_offsets/),
+    )
+    await createTopic(cluster.client(), { name: 'asked', replicationFactor: 2 })
+    await cluster.start([3])
+    expect(await cluster.useTopics()).toEqual([3, 3, 3, 3, 3])
+  }),
+)
+
+test(
   'a fenced broker counts towards the default number of replicas',
   inCluster(async (cluster) => {
     await cluster.start([1, 2, 3])
@@ -106,10 +122,11 @@ test(
 )
 
 test(
-  'one broker with three controllers creates all topics, after a bounded wait for others',
+  'one broker with three controllers creates all topics if one replica of the offsets is enough',
   inCluster(async (cluster) => {
-    await cluster.start([1, 2, 3], 'controller')
-    await cluster.start([4], 'broker')
+    const settings = { 'offsets.topic.replication.factor': '1' }
+    await cluster.start([1, 2, 3], 'controller', settings)
+    await cluster.start([4], 'broker', settings)
     const startMs = cluster.io.clock.monotonicMs()
     expect(await cluster.useTopics(4)).toEqual([1, 1, 1, 1, 1])
     expect(cluster.io.clock.monotonicMs() - startMs).toBeLessThan(12_000)

@@ -1,6 +1,7 @@
 /**
  * A topic keeps the replicas with which it is created, and by default their number follows the
  * registered brokers. So while a cluster starts, a broker holds such a creation back for a while.
+ * After that the controller refuses it as long as there are fewer brokers than voters.
  */
 import { settingsForNewTopics } from '../../controller/index.ts'
 import { LogLimiter, sleep } from '../../io/index.ts'
@@ -39,15 +40,16 @@ export class NewTopicDefaults {
   async whenSettled(key: ReplicationKey): Promise<BrokerSettings> {
     const { clock } = this.#core.io
     while (clock.monotonicMs() < this.#waitEndMs && this.#mayRise(key)) await sleep(clock, POLL_MS)
-    const settings = this.#settings()
+    const { quorum } = this.#core
+    const settings = this.#settings(quorum.voters.length)
     const warning = key === 'default.replication.factor' ? fewerReplicasWarning(settings) : null
     if (warning !== null) this.#limiter.log('warn', 'topic.fewer_replicas', warning)
     return settings
   }
 
-  #settings(): BrokerSettings {
+  #settings(voterCount?: number): BrokerSettings {
     const { image, settings } = this.#core.metadata
-    return settingsForNewTopics(image.cluster, settings)
+    return settingsForNewTopics(image.cluster, settings, voterCount)
   }
 
   /** No metadata tells a voter's roles, so each one that is no broker yet may become one. */

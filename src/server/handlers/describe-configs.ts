@@ -122,7 +122,11 @@ function configRowsOrError(
         return describeDefaultBrokerConfigs(image.configs.ofDefaultBroker(), names)
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
       return describeBrokerConfigs(
-        settingsForNewTopics(image.cluster, services.brokerSettings()),
+        settingsForNewTopics(
+          image.cluster,
+          services.brokerSettings(),
+          services.quorum.voters.length,
+        ),
         names,
       )
     case configResourceTypes.BROKER_LOGGER:

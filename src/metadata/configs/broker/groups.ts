@@ -114,7 +114,7 @@ export const offsetConfigs = {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Number of replicas with which __consumer_offsets is created. If it is set, the topic is created only when that many brokers exist. Otherwise it gets a replica on each registered broker, up to 3.',
+    doc: 'Number of replicas with which __consumer_offsets is created. If it is set, the topic is created only when that many brokers exist. Otherwise it gets a replica on each registered broker, up to 3. No topic is created with a default number of replicas until there are as many brokers as voters, up to 3 or up to this value.',
   }),
   'offsets.topic.segment.bytes': int(104_857_600, {
     min: 1,
