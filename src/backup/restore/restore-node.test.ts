@@ -201,6 +201,19 @@ describe('a restored cluster', () => {
     expect(scene.complaints).toEqual([])
   })
 
+  it('refuses a broker that was formatted instead of restored', async () => {
+    const scene = new Scene()
+    await scene.archive({ t: { batches: [scene.batch(0)] } })
+    const [controller = {}, broker = {}] = clusterOf('controller', 'broker')
+    const { clusterId } = await scene.restore(1, controller, { brokers: [{ id: 2 }] })
+    const format = { clusterId, nodeId: 2, dirs: ['/data'], metadataLogDir: '/data' }
+    const { world } = scene
+    await world.run(() =>
+      formatDirectories(world.node(2).io, { ...format, standalone: null, ignoreFormatted: false }),
+    )
+    await expect(scene.start(controller, broker)).rejects.toThrow('which is not restored')
+  })
+
   it('may have a dynamic quorum', async () => {
     const scene = new Scene()
     await scene.archive({ t: { batches: [scene.batch(0)] } })

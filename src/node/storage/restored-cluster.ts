@@ -53,9 +53,9 @@ function refuseClearedDirectory(disk: Disk, dir: string): void {
 }
 
 /**
- * A broker that formats itself may be new, or may have lost its disk. But if it has never
- * registered and yet may be elected, the restore has left it out, and it would lead with empty
- * logs. Call it with the current metadata, before the broker registers.
+ * An empty broker may be new, or may have lost its disk. But if it has never registered and
+ * yet may be elected, the restore has left it out, and it would lead with empty logs.
+ * Call it with the current metadata, before the broker registers.
  *
  * @throws ConfigError, DiskError
  */
@@ -63,7 +63,9 @@ export function refuseUnrestoredBroker({ io, config, identity, logs, metadata }:
   const { clusterId, nodeId } = identity
   const { cluster, topics } = metadata.image
   const isPrepared = isRestoredClusterId(clusterId)
-  if (!(isPrepared || config.members.length > 0) || cluster.broker(nodeId) !== undefined) return
+  const mayBeRestored =
+    isPrepared || config.members.length > 0 || metadata.settings.get('backup.restored.at.ms') > 0
+  if (!mayBeRestored || cluster.broker(nodeId) !== undefined) return
   const advice = isPrepared
     ? RESTORE_HERE
     : "Empty its directories, and run the 'highwater backup restore' that the first machine's has printed"
