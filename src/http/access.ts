@@ -100,6 +100,15 @@ export function whyForeignHost({ boundHost, ownNames }: HostRules, url: URL): st
   return `the Host header is '${url.host}', wanted an address or a configured name of this node (see http.allowed.hosts)`
 }
 
+/**
+ * Browsers send Accept-Language, which a page cannot remove, and monitoring tools do not. Node's
+ * `fetch` does, but with Sec-Fetch-Mode alone. A page can set no `Sec-` header.
+ */
+export function isFromBrowser(header: (name: string) => string | null): boolean {
+  const isNodeFetch = header('sec-fetch-mode') !== null && header('sec-fetch-site') === null
+  return header('accept-language') !== null && !isNodeFetch
+}
+
 /** Only a request that changes nothing may come without an Origin header. */
 export function whyForeignOrigin({ headers, method }: Request, url: URL): string | null {
   const origin = headers.get('origin')

@@ -28,6 +28,7 @@ function guardWith(changes: Partial<GuardOptions>): HttpGuard {
     checksHost: true,
     hasConsoleUsers: true,
     admitsAnonymous: true,
+    clientsLogIn: false,
     failureDelayMs: 0,
     users: USERS,
     ...changes,
@@ -71,6 +72,28 @@ test.each([
 ])('with %j, %s without credentials gives %s', async (changes, path, expected) => {
   expect(await outcome(changes, path)).toBe(expected)
 })
+
+test('where clients log in, a node without an authorizer asks everybody but its own machine', async () => {
+  const changes = { authorizer: null, checksHost: false, clientsLogIn: true }
+  for (const path of ['/metrics', '/api/node', '/']) {
+    expect(await outcome(changes, path)).toBe(401)
+    expect(await outcome(changes, path, { authorization: 'bearer good' })).toBe('User:ada')
+  }
+  expect(await outcome(changes, '/metrics', {}, { ...REMOTE, host: '127.0.0.1' })).toBe('open')
+})
+
+test.each(['/metrics', '/api/events', '/health/ready'])(
+  'an open port refuses %s to a page that has pointed its own name at it, but not to a program',
+  async (path) => {
+    const browser = { 'accept-language': '' }
+    const nodeFetch = { 'accept-language': '*', 'sec-fetch-mode': 'cors' }
+    const foreign = `//other.example${path}`
+    expect(await outcome(UNSECURED, foreign, browser)).toBe(403)
+    expect(await outcome(UNSECURED, foreign, { ...nodeFetch, 'sec-fetch-site': 'none' })).toBe(403)
+    expect(await outcome(UNSECURED, foreign, nodeFetch)).toBe('open')
+    expect(await outcome(UNSECURED, path, browser)).toBe('open')
+  },
+)
 
 test('a request for a login names the cluster, but only to a caller on this machine', async () => {
   const handle = guardWith({}).inFrontOf(() => new Response())

@@ -8,6 +8,7 @@ import type { Authorizer } from '../security/acls/index.ts'
 import { anonymousSession } from '../security/index.ts'
 import {
   isConsolePath,
+  isFromBrowser,
   refusalOf,
   httpCallerOf,
   whyForeignHost,
@@ -32,6 +33,8 @@ export interface GuardOptions extends HostRules {
   readonly hasConsoleUsers: boolean
   /** A Kafka listener of this node serves clients that prove nothing. */
   readonly admitsAnonymous: boolean
+  /** Kafka's clients on other machines must log in, so those of this port must too. */
+  readonly clientsLogIn: boolean
   readonly failureDelayMs: number
 }
 
@@ -40,21 +43,19 @@ const LOGIN_PATHS = pathsFor('login')
 const OPTIONAL_LOGIN_PATHS = ROUTES.filter((route) => route.usesLogin).map(({ path }) => path)
 const UNKNOWN_PEER: HttpPeer = { host: '', isTls: false, certificate: null }
 const LOG_EVERY_MS = 60_000
+const WITHOUT_LOGIN = '. To show /metrics and /api to everybody, set http.allow.anonymous=true'
 const HOW_TO_GET_IN =
   "Every user of this port needs that right. An administrator grants it with 'highwater acl create --allow User:NAME --operation describe --cluster'. A browser keeps its login until it closes, so use a private window to log in as another user."
 
 export class HttpGuard {
   readonly #options: GuardOptions
   readonly #log: LogLimiter
-  /** Every route but the health checks needs a login. */
-  readonly #isLocked: boolean
   #failures = 0
 
   constructor(options: GuardOptions) {
     const { telemetry, clock } = options.io
     this.#options = options
     this.#log = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
-    this.#isLocked = options.authorizer !== null && !isLoopback(options.boundHost)
     telemetry.metrics.register({
       name: 'highwater_http_failed_logins_total',
       help: 'HTTP requests with a password, token or certificate that was not accepted',
@@ -77,8 +78,13 @@ export class HttpGuard {
   ): Promise<Response> {
     const options = this.#options
     const url = new URL(request.url)
+    // Probes and scrapers use any name for a node, but only a browser can be misled by one.
+    const isBrowser = isFromBrowser((name) => request.headers.get(name))
+    const misled = isBrowser ? whyForeignHost(options, url) : null
+    if (misled !== null) return refuse(misled)
     if (OPEN_PATHS.includes(url.pathname)) return routes(request, null)
-    const asksWho = this.#isLocked || (options.hasConsoleUsers && isConsolePath(url.pathname))
+    const asksWho =
+      this.#isLockedFor(peer) || (options.hasConsoleUsers && isConsolePath(url.pathname))
     if (asksWho || options.checksHost || isLoopback(options.boundHost)) {
       const foreign = whyForeignHost(options, url) ?? whyForeignOrigin(request, url)
       if (foreign !== null) return refuse(foreign)
@@ -99,6 +105,12 @@ export class HttpGuard {
     return routes(request, { ...visitor, isStillAdmitted })
   }
 
+  /** True if every route but the health checks needs a login. */
+  #isLockedFor({ host }: HttpPeer): boolean {
+    const { boundHost, authorizer, clientsLogIn } = this.#options
+    return !isLoopback(boundHost) && (authorizer !== null || (clientsLogIn && !isLoopback(host)))
+  }
+
   async #admit(
     header: string | null,
     peer: HttpPeer,
@@ -114,7 +126,7 @@ export class HttpGuard {
       return refusal === null ? visitor : refuseUser(refusal)
     }
     // ANONYMOUS is often a super user, for a plaintext listener that only nodes can reach.
-    const mayEnter = admitsAnonymous && !this.#isLocked && !LOGIN_PATHS.includes(path)
+    const mayEnter = admitsAnonymous && !this.#isLockedFor(peer) && !LOGIN_PATHS.includes(path)
     if (mayEnter && visitor.access?.isAuthorizedUnaudited('DESCRIBE', 'CLUSTER') !== false)
       return visitor
     return this.#challenge(peer, "log in with a user's password, token or client certificate")
@@ -146,10 +158,13 @@ export class HttpGuard {
 
   /** Never makes a browser ask for a password that would travel in the clear. */
   #challenge(peer: HttpPeer, reason: string): Response {
-    if (!isPrivate(peer))
+    if (!isPrivate(peer)) {
+      const { authorizer, clientsLogIn } = this.#options
+      const other = authorizer === null && clientsLogIn ? WITHOUT_LOGIN : ''
       return refuse(
-        'it needs a login, and a login needs HTTPS: set http.listener=https://host:port',
+        `it needs a login, and a login needs HTTPS: set http.listener=https://host:port${other}`,
       )
+    }
     // A command that tries a port of its own machine must know whose password is wanted.
     const cluster = isLoopback(peer.host) && { clusterId: this.#options.clusterId }
     const headers = { 'WWW-Authenticate': 'Basic realm="Highwater", charset="UTF-8"' }

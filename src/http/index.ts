@@ -5,7 +5,13 @@ import type { GuardOptions } from './guard.ts'
 import type { ServedNode } from './route.ts'
 
 export { seesSubject, topicOfSubject } from './access.ts'
-export { httpCallerOf, whyForeignHost, whyNoChanges, whyNoMessages } from './access.ts'
+export {
+  httpCallerOf,
+  isFromBrowser,
+  whyForeignHost,
+  whyNoChanges,
+  whyNoMessages,
+} from './access.ts'
 export type { HostRules, HttpCaller, AuthenticatedHttpHandler } from './access.ts'
 export { isPrivate, logIn } from './login.ts'
 export type { Users } from './login.ts'

@@ -6,6 +6,7 @@ import type { AuthenticatedHttpHandler } from '../http/index.ts'
 import { withImpersonation } from '../server/index.ts'
 import type { Broker, ListenerGroup } from '../server/index.ts'
 import { httpAddress } from './config/node-config.ts'
+import { closesHttpPort } from './login-demands.ts'
 import type { NodeCore } from './node-core.ts'
 
 const SECRET_BYTES = 32
@@ -27,7 +28,8 @@ export class ConsoleUsers {
     const isPlain = (protocols.get(interBrokerName) ?? 'PLAINTEXT') === 'PLAINTEXT'
     // The console has no trust store for HTTPS, so it calls the routes through the Kafka port.
     const isHttps = httpAddress(core.config.settings)?.isTls
-    return isPlain && core.authorizer === null && !isHttps ? null : new ConsoleUsers(core)
+    const isOpen = isPlain && core.authorizer === null && !isHttps && !closesHttpPort(core)
+    return isOpen ? null : new ConsoleUsers(core)
   }
 
   /** Sets the routes that consoles may call through the Kafka port. */

@@ -17,6 +17,7 @@ import type { Registry } from '../registry/index.ts'
 import type { ListenerTls } from '../security/index.ts'
 import { httpAddress } from './config/node-config.ts'
 import type { ConsoleUsers } from './console-users.ts'
+import { closesHttpPort, loginDemands } from './login-demands.ts'
 import type { NodeCore, RunningNode } from './node-core.ts'
 import type { EventLog } from './reports/event-log.ts'
 
@@ -84,6 +85,9 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
         hasConsoleUsers: consoleUsers !== null,
         get admitsAnonymous() {
           return loginDemands(core).includes(false)
+        },
+        get clientsLogIn() {
+          return closesHttpPort(core)
         },
         failureDelayMs: settings.get('connection.failed.authentication.delay.ms'),
       },
@@ -184,17 +188,6 @@ export function hostRules({ config }: NodeCore, http: Address): HostRules {
     ...controllerEndpoints,
   ].map(({ host }) => host)
   return { boundHost: http.host, ownNames: [...names, ...settings.get('http.allowed.hosts')] }
-}
-
-/** For each of the broker's Kafka listeners: whether its clients must prove who they are. */
-export function loginDemands({ config, security }: NodeCore): boolean[] {
-  const { listeners, controllerNames } = config.listeners
-  return listeners
-    .filter(({ name }) => !controllerNames.includes(name))
-    .map(({ name, securityProtocol }) => {
-      if (securityProtocol !== 'SSL') return securityProtocol !== 'PLAINTEXT'
-      return security.tls.server(name).options.clientAuth === 'required'
-    })
 }
 
 /** A port that is bound to all addresses is reached over loopback. */

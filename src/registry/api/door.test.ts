@@ -32,3 +32,9 @@ test('beyond loopback a program may use any name of the node, but a web page onl
     'http.allowed.hosts',
   )
 })
+
+test('a page that has pointed its own name at the registry cannot read it either', async () => {
+  const browser = { 'accept-language': 'en' }
+  expect(await admit({ ...browser, host: 'node.example' })).toBeNull()
+  await expect(admit({ ...browser, host: 'other.example' })).rejects.toThrow('http.allowed.hosts')
+})

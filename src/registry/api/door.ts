@@ -1,5 +1,5 @@
 /** Who gets in: the login, and the defence against web pages in the browser of somebody nearby. */
-import { isPrivate, logIn, httpCallerOf, whyForeignHost } from '../../http/index.ts'
+import { isFromBrowser, isPrivate, logIn, httpCallerOf, whyForeignHost } from '../../http/index.ts'
 import type { HostRules, Users, HttpCaller } from '../../http/index.ts'
 import { isLoopback, LogLimiter, sleep } from '../../io/index.ts'
 import type { Io, PlainRequest } from '../../io/index.ts'
@@ -61,7 +61,7 @@ export class Door {
 
   /**
    * A page can also get in by pointing its own name at this machine (DNS rebinding). Beyond loopback,
-   * programs use names that the node does not know, so only what a page could change is guarded.
+   * programs use names that the node does not know, so only browsers are checked.
    */
   #refuseWebPages(request: PlainRequest): void {
     const host = request.header('host') ?? 'localhost'
@@ -70,7 +70,9 @@ export class Door {
     if (origin !== null && origin.replace(/^https?:\/\//, '') !== host) {
       throw new Refusal('forbidden', `The web page at ${origin} may not use the registry`)
     }
-    if (host === this.#goodHost || (origin === null && !isLoopback(this.#options.boundHost))) return
+    if (host === this.#goodHost) return
+    const isBrowser = origin !== null || isFromBrowser((name) => request.header(name))
+    if (!isBrowser && !isLoopback(this.#options.boundHost)) return
     const url = `http://${host}`
     const reason = URL.canParse(url)
       ? whyForeignHost(this.#options, new URL(url))

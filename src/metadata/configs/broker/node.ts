@@ -82,7 +82,11 @@ export const httpConfigs = {
   }),
   'http.allowed.hosts': list([], {
     origin: 'Highwater',
-    doc: 'Further host names under which the HTTP port may be asked. If set, /metrics and /api check Host and Origin even beyond loopback and without an authorizer.',
+    doc: 'Further host names under which the HTTP port may be asked. If set, /metrics and /api check Host and Origin for every client, and not only for browsers.',
+  }),
+  'http.allow.anonymous': bool(false, {
+    origin: 'Highwater',
+    doc: 'Lets everybody who reaches the HTTP port read /metrics and /api, with the names and offsets of topics and groups, although the Kafka listeners ask for a login. A node with an authorizer always asks beyond loopback.',
   }),
   'console.access': choice('full', ['full', 'read', 'off'], {
     origin: 'Highwater',
