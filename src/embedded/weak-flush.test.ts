@@ -8,10 +8,10 @@ afterEach(() => {
 })
 
 /** Returns the warnings that the process emits from now on. */
-function pretend(platform: string, versions: Record<string, string>): string[] {
+function pretend(platform: string, versions: Record<string, string>, more = {}): string[] {
   const warnings: string[] = []
   const emitWarning = (message: string): number => warnings.push(message)
-  vi.stubGlobal('process', { __proto__: process, platform, versions, emitWarning })
+  vi.stubGlobal('process', { __proto__: process, platform, versions, emitWarning, ...more })
   return warnings
 }
 
@@ -36,5 +36,22 @@ it('the warning of a weak flush goes to onEvent instead of the process, if there
   const events: LogEvent[] = []
   await open(path, { onEvent: (event) => events.push(event) })
   expect(events).toContainEqual({ level: 'warn', event: 'log.flush.weak', message: WEAK })
+  expect(warnings).toEqual([])
+})
+
+it("Bun on macOS empties the drive's cache before a commit resolves, and does not warn", async () => {
+  const fcntl = vi.fn(() => 0)
+  const real = process
+  const getBuiltinModule = (name: string) =>
+    name === 'bun:ffi' ? { dlopen: () => ({ symbols: { fcntl } }) } : real.getBuiltinModule(name)
+  const warnings = pretend('darwin', { bun: '1.5.0' }, { getBuiltinModule })
+  for (const blockingFlush of [false, true]) {
+    const log = await open(path, { blockingFlush })
+    await log.commit('a')
+    fcntl.mockClear()
+    await log.commit('b')
+    expect(fcntl).toHaveBeenCalledWith(expect.any(Number), 51)
+    await log.close()
+  }
   expect(warnings).toEqual([])
 })

@@ -246,7 +246,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).',
   ],
   'log.flush.weak': [
-    "This runtime's flush leaves records in the drive's cache, as Bun's does on macOS. A power cut can take flushed records.",
+    "This runtime's flush leaves records in the drive's cache, as Bun's does on macOS without `bun:ffi`. A power cut can take flushed records.",
     'Use Node.js for data that must survive a power cut.',
   ],
   'log.erase.failed': [

@@ -16,6 +16,7 @@ import { DiskError } from '../../disk.ts'
 import type { DirectFile, DiskFile } from '../../disk.ts'
 import { diskError } from '../errors.ts'
 import { openDirect } from './direct-file.ts'
+import { emptyDriveCache } from './weak-flush.ts'
 
 /**
  * An open file. Calls off the loop hold the descriptor until they are done, even when the file is
@@ -87,11 +88,19 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#later<void>('sync', (fd, done) => fdatasync(fd, done))
+    return this.#later<void>('sync', (fd, done) =>
+      fdatasync(fd, (error) => {
+        if (!error) emptyDriveCache(fd)
+        done(error)
+      }),
+    )
   }
 
   syncNow(): void {
-    this.#try('sync', (fd) => fdatasyncSync(fd))
+    this.#try('sync', (fd) => {
+      fdatasyncSync(fd)
+      emptyDriveCache(fd)
+    })
   }
 
   truncate(sizeBytes: number): void {

@@ -1,6 +1,7 @@
 /** Makes the names in a directory survive a power cut, where the file system offers that. */
 import { closeSync, constants, fsync, open } from 'node:fs'
 import { diskError } from '../errors.ts'
+import { emptyDriveCache } from './weak-flush.ts'
 
 interface Rules {
   readonly flags: number
@@ -38,6 +39,7 @@ export function syncDirectory(
     calls.open(path, flags, (openError, fd) => {
       if (openError) return end(openError, cannotOpen)
       calls.fsync(fd, (syncError) => {
+        if (!syncError) emptyDriveCache(fd)
         try {
           // On the loop: nothing was written through this descriptor, and a vote waits for each turn.
           calls.closeSync(fd)
