@@ -16,6 +16,17 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
    * have run. `onError` still gets `RECORDS_DELETED`, except for compaction.
    */
   readonly allowRetention?: boolean | undefined
+  /**
+   * Set to true to accept topics that acknowledge before they flush, so that a power cut of all brokers
+   * can lose jobs. Only for Apache Kafka, if its policy refuses `flush.messages=1`.
+   */
+  readonly allowUnflushed?: boolean | undefined
+  /**
+   * Set to true to accept that the broker drops a job after ten unanswered deliveries, as when workers
+   * keep crashing. Only for a cluster where nobody may raise `share.version` to 2, or give the queue's
+   * group its dead-letter topic.
+   */
+  readonly allowDroppedJobs?: boolean | undefined
   /** How many partitions a new queue gets. Default: 1. */
   readonly partitions?: number | undefined
   /**

@@ -26,6 +26,8 @@ export const QUEUE_OPTIONS: Rules<QueueOptions> = {
   ...CONNECTION_OPTIONS,
   topic: { expected: 'the name of a topic', isValid: isText },
   allowRetention: ofType('boolean'),
+  allowUnflushed: ofType('boolean'),
+  allowDroppedJobs: ofType('boolean'),
   partitions: integerBetween(1, 1_000),
   codec: {
     expected: 'an object with the functions encode and decode',

@@ -124,6 +124,7 @@ export class JobQueue<T> implements Queue<T> {
     this.#sharedState = new SharedState(store.client, store.layout, {
       report: options.report,
       warn,
+      allowUnflushed: options.allowUnflushed ?? false,
     })
     this.#admin = new QueueAdmin(
       store.client.patient,

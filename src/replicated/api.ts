@@ -24,6 +24,12 @@ export interface LogSettings extends CallOptions {
    */
   readonly exclusive?: boolean | undefined
   /**
+   * Accepts topics that confirm records before they are on disk, so that a power cut of all brokers can
+   * lose commits. Only for Apache Kafka, if its policy refuses `flush.messages=1`. Without it opening
+   * then rejects with UNSUITABLE.
+   */
+  readonly allowUnflushed?: boolean | undefined
+  /**
    * How long a call goes on retrying before it rejects with UNAVAILABLE. Default 30,000. A request in
    * flight may add ten seconds. Opening waits 15 s for a first broker to answer.
    */

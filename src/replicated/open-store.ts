@@ -78,9 +78,9 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
     const message = `Cannot open ${settings.label}: '${topic}' is one of its own topics, so no inbox or outbox can use it. Give the store or the topic another name`
     throw new LogError('INVALID', message)
   }
-  const { timeoutMs = TIMEOUT_MS, compression, onEvent, signal } = options
+  const { timeoutMs = TIMEOUT_MS, compression, onEvent, signal, allowUnflushed = false } = options
   const open = async (rules: BuiltInMachine) => {
-    const all = { timeoutMs, compression, onEvent, signal }
+    const all = { timeoutMs, compression, onEvent, signal, allowUnflushed }
     const machine = await (settings.isReadOnly
       ? ReadOnlyMachine.openBuiltIn(client, name, all, rules)
       : ReplicatedMachine.openBuiltIn(client, name, all, rules))

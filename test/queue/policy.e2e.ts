@@ -29,8 +29,8 @@ async function start(policy: readonly string[]) {
 }
 
 /** A delayed job with an own id and a history needs all six topics. */
-async function useQueue(brokers: string, name: string): Promise<void> {
-  const queue = await openQueue(name, { brokers, keepHistoryMs: 86_400_000 })
+async function useQueue(brokers: string, name: string, options = {}): Promise<void> {
+  const queue = await openQueue(name, { ...options, brokers, keepHistoryMs: 86_400_000 })
   try {
     await queue.add('hello', { id: 'a', delayMs: 10 })
     queue.work(() => {})
@@ -41,10 +41,15 @@ async function useQueue(brokers: string, name: string): Promise<void> {
   }
 }
 
-async function useMachine(brokers: string): Promise<void> {
+async function useMachine(brokers: string, options = {}): Promise<void> {
   const apply = (state: { sum: number }, change: number) => (state.sum += change)
   for (const sum of [1, 2]) {
-    const machine = await openStateMachine('sums', { brokers, initial: () => ({ sum: 0 }), apply })
+    const machine = await openStateMachine('sums', {
+      ...options,
+      brokers,
+      initial: () => ({ sum: 0 }),
+      apply,
+    })
     try {
       expect(await machine.commit(1)).toBe(sum)
       await machine.snapshot()
@@ -69,13 +74,20 @@ test('both libraries work under a policy that allows flushing', { tags: 'long' }
   expect((await command('log list')).stdout).toContain('sums')
 })
 
-test('they name what a stricter policy takes away', { tags: 'long' }, async () => {
-  const { brokers, warnings, command } = await start(STRICT_POLICY)
-  const created = await command('queue create mails')
-  expect(created.code).toBe(0)
-  expect(created.stderr).toContain('flush.messages=1')
-  await useQueue(brokers, 'mails')
-  await useMachine(brokers)
-  expect(warnings).toContainEqual(expect.stringMatching(/^The log 'sums' .* flush.messages=1/))
-  expect(warnings.filter((it) => !it.includes('flush.messages=1'))).toEqual([])
-})
+test(
+  'they refuse a policy that forbids flushing, unless the program allows that',
+  { tags: 'long' },
+  async () => {
+    const { brokers, warnings, command } = await start(STRICT_POLICY)
+    const created = await command('queue create mails')
+    expect(created.code).toBe(0)
+    expect(created.stderr).toContain('flush.messages=1')
+    const refusal = { code: 'UNSUITABLE', message: expect.stringContaining('allowUnflushed') }
+    await expect(useQueue(brokers, 'mails')).rejects.toMatchObject(refusal)
+    await expect(useMachine(brokers)).rejects.toMatchObject(refusal)
+    await useQueue(brokers, 'mails', { allowUnflushed: true })
+    await useMachine(brokers, { allowUnflushed: true })
+    expect(warnings).toContainEqual(expect.stringMatching(/^The log 'sums' .* flush.messages=1/))
+    expect(warnings.filter((it) => !it.includes('flush.messages=1'))).toEqual([])
+  },
+)

@@ -105,7 +105,9 @@ describe('the fewest rights for each use', () => {
     await world.sleep(1_000)
     if (who !== 'who opens it first') await (await world.open(name, { topic })).close()
     const using = async (): Promise<void> => {
-      const queue = await world.open<string>(name, { topic }, world.client(name))
+      // The brokers' dead letters need an administrator: see warnings.test.ts.
+      const allowDroppedJobs = who === 'who opens it first'
+      const queue = await world.open<string>(name, { topic, allowDroppedJobs }, world.client(name))
       try {
         await use(queue, world)
       } finally {

@@ -55,7 +55,7 @@ it(
 it.each([
   [1, 'share.version is 1'],
   [2, 'no dead-letter topic'],
-])('opening at share.version %i warns while the broker would drop jobs', (level, reason) =>
+])('at share.version %i, opening is refused while the broker would drop jobs', (level, reason) =>
   inWorld(async (world) => {
     const warnings = processWarnings()
     await updateFeatures(
@@ -73,11 +73,19 @@ it.each([
       grant('alice', right, { resourceName: '*', resourcePatternType: patternTypes.LITERAL }),
     )
     await ask(await world.admin(), 'CreateAcls', { creations })
-    for (const user of ['alice', undefined, 'alice']) {
+    await world.sleep(100)
+    const refusal = await failureOf(world.open('q', {}, world.client('alice')))
+    expect([refusal?.code, refusal?.message, warnings]).toEqual([
+      'UNSUITABLE',
+      expect.stringMatching(`${reason}.*allowDroppedJobs`),
+      [],
+    ])
+    await world.open('q', { allowDroppedJobs: true }, world.client('alice'))
+    for (const user of [undefined, 'alice']) {
       await world.sleep(100)
       await world.open('q', {}, world.client(user))
-      expect(warnings).toEqual([expect.stringContaining(reason)])
     }
+    expect(warnings).toEqual([expect.stringContaining(reason)])
   })(),
 )
 

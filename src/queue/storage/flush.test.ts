@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { alterConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
+import { alterConfigs, describeTopicConfigs, turnOnFlushing } from '../../client/admin/index.ts'
 import { inWorld } from '../queue-world.fixture.ts'
-import { turnOnFlushing } from './flush.ts'
 
 test(
   'opening warns of a topic that is set not to flush, until the advice is taken',
@@ -22,7 +21,7 @@ test(
 )
 
 test(
-  'where brokers lack flush.before.ack, topics get flush.messages=1, or a warning without the ACL',
+  'where brokers lack flush.before.ack, topics get flush.messages=1, or a remedy without the ACL',
   inWorld(async (world) => {
     await world.open('q')
     const asOnApache = async (user?: string) => {

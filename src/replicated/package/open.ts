@@ -49,8 +49,9 @@ export async function openLog(
   options: OpenLogOptions | ReadOnlyOptions,
 ): Promise<ReadOnlyLog> {
   checkOpenOptions(name, options, LOG_OPTIONS)
+  const { allowUnflushed = false } = options as OpenLogOptions
   const log = await withProcessKeptAlive(() =>
-    ReplicatedLog.open(clientFor(options), name, options),
+    ReplicatedLog.open(clientFor(options), name, { ...options, allowUnflushed }),
   )
   keepAliveWhileOpen(log, options)
   return options.readOnly ? log : instrumentCommits(log, 'commitAll', name, 'client')

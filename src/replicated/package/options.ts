@@ -18,6 +18,7 @@ export const LOG_OPTIONS: Rules<OpenLogOptions> = {
   signal: { expected: 'an AbortSignal', isValid: (value) => 'aborted' in Object(value) },
   readOnly: ofType('boolean'),
   exclusive: ofType('boolean'),
+  allowUnflushed: ofType('boolean'),
   timeoutMs: integerBetween(100, 3_600_000),
   batchBytesMax: integerBetween(128, 64 * 1024 * 1024),
   compression: {

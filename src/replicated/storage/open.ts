@@ -2,6 +2,7 @@
 import { askAhead, CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { inMicrotask } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
 import { DEFAULTS, emitOrWarn } from '../../machine/index.ts'
 import type { LogEvent, Retention } from '../../machine/index.ts'
 import type { LogSettings } from '../api.ts'
@@ -31,6 +32,8 @@ export const TIMEOUT_MS = 30_000
 const HEADER_WAIT = { count: 8, ms: 250 }
 
 export interface StorageSettings extends LogSettings {
+  /** Only false refuses. A program's opening makes that the default, and a command's does not. */
+  readonly allowUnflushed?: boolean | undefined
   /** Creates nothing, and rejects with UNSUITABLE if the topics are not those of a log. */
   readonly mustExist?: boolean
   /** False is the same, but with NOT_FOUND for a missing log. */
@@ -102,6 +105,7 @@ async function open(
   const connectMs = forMove === undefined ? Math.min(CONNECT_MS, timeoutMs) : 0
   const { readOnly = false, mayCreate = !readOnly } = settings
   const { mustExist = !mayCreate, keepsReaders = readOnly } = settings
+  const mustFlush = !readOnly && settings.allowUnflushed === false
   const topics = await setUpTopics(client, name, {
     timeoutMs,
     connectMs,
@@ -109,7 +113,11 @@ async function open(
     wasOpened,
     mustExist,
     mayCreate,
+    mustFlush,
   })
+  const unflushed = readOnly ? null : flushWarning(topics)
+  if (unflushed !== null && mustFlush)
+    throw new LogError('UNSUITABLE', `${unflushed}. Or accept that with allowUnflushed: true`)
   const meta = { ...topics.meta, isReadOnly: readOnly }
   const [headerPartition, manifests, chunks] = [
     part(meta, 'header'),
@@ -153,7 +161,6 @@ async function open(
   // The log's end must be the later one, so that it covers each snapshot and fingerprint.
   const manifestsEndAtOpening = await ahead.manifestsEnd
   await (isExclusive ? fenceOthers() : sync(records))
-  const unflushed = readOnly ? null : flushWarning(topics)
   if (unflushed !== null) report({ level: 'warn', event: 'log.not.flushed', message: unflushed })
   await (readersOpened ?? openReaders())
   const commitRight = new CommitRight(records)

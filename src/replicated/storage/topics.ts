@@ -9,6 +9,7 @@ import {
   fitToPolicy,
   isRefusedSetting,
   LOG_SETTINGS,
+  turnOnFlushing,
   withReplicas,
 } from '../../client/admin/index.ts'
 import type { ConfigValue, TopicPlan } from '../../client/admin/index.ts'
@@ -49,6 +50,8 @@ export interface TopicOptions {
   readonly mustExist: boolean
   /** If false, a missing log is NOT_FOUND. */
   readonly mayCreate: boolean
+  /** Tries to set `flush.messages=1` where it is missing, as after a change to Apache Kafka. */
+  readonly mustFlush: boolean
   /** True if the log was ever opened, so that a missing topic of records has been deleted. */
   readonly wasOpened: (meta: Topic) => Promise<boolean>
 }
@@ -69,7 +72,13 @@ export async function setUpTopics(
   const attempt = async (): Promise<Topics> => {
     const description = first ?? (await ask())
     first = null
-    return setUpOnce(client, name, description, options)
+    const topics = await setUpOnce(client, name, description, options)
+    const flushing = async (topic: CheckedTopic): Promise<CheckedTopic> => {
+      if (topic.flushes || !options.mustFlush) return topic
+      const configs = (await description.configs.get(topic.name)) ?? []
+      return { ...topic, flushes: (await turnOnFlushing(client, topic.name, configs)) === null }
+    }
+    return { records: await flushing(topics.records), meta: await flushing(topics.meta) }
   }
   return retry(client, attempt, { forMs: options.timeoutMs, shouldRetry })
 }

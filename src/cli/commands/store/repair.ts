@@ -95,6 +95,11 @@ function settingsFor(contents: StoreContents, outbox?: string) {
   }
 }
 
+/** Whether its topics must flush is for the store's program to say. */
+function onCluster(contents: StoreContents, outbox?: string) {
+  return { ...settingsFor(contents, outbox), allowUnflushed: true }
+}
+
 async function closing<Opened extends { close(): Promise<void> }, T>(
   store: Opened,
   work: (store: Opened) => Promise<T>,
@@ -129,7 +134,7 @@ async function discardIn(name: string, outbox: string, ids: string[], options: O
   return useClient(options, async (client) => {
     const contents = await readForChange(client, name, options)
     await run(contents, () =>
-      openReplicatedStore<Outboxes>(client.fork(), name, settingsFor(contents, outbox)),
+      openReplicatedStore<Outboxes>(client.fork(), name, onCluster(contents, outbox)),
     )
   })
 }
@@ -182,7 +187,7 @@ async function drop(client: ClusterClient, name: string, topic: string, options:
   const effect = 'until a program has it again, which goes on where it was'
   const lines = [`Would no longer show the inbox '${topic}', ${effect}`]
   if (!(await confirmed(options, () => ({ question: 'Drop the inbox?', lines })))) return
-  const store = await openReplicatedStore(client.fork(), name, settingsFor(contents))
+  const store = await openReplicatedStore(client.fork(), name, onCluster(contents))
   const positions = await closing(store, () => store.seek(topic, { to: 'none' }))
   if (options.format === 'json') printJson({ store: name, topic, executed: true, positions })
   else printText(`The inbox '${topic}' is no longer shown, ${effect}`)
@@ -215,7 +220,7 @@ async function seek(
   })
   const loss = { question: 'Move the inbox?', lines, details: { positions: found } }
   if (!(await confirmed(options, () => loss))) return
-  const store = await openReplicatedStore(client.fork(), name, settingsFor(contents))
+  const store = await openReplicatedStore(client.fork(), name, onCluster(contents))
   const moved = await closing(store, () => store.seek(topic, target))
   if (options.format === 'json')
     return printJson({ store: name, topic, executed: true, positions: moved })

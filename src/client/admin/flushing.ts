@@ -1,16 +1,19 @@
 /**
- * A queue's topics must flush before they acknowledge, because a retry or a delay copies a job and
- * then gives up its original. Highwater's brokers see to that themselves. That leaves Apache Kafka,
- * and topics with a setting of their own, which is never overwritten.
+ * The topics of a queue or a replicated log must flush before they acknowledge. Highwater's brokers see
+ * to that themselves. That leaves Apache Kafka, and topics with a setting of their own, which is never
+ * overwritten.
  */
-import { alterConfigs } from '../../client/admin/index.ts'
-import type { ConfigValue } from '../../client/admin/index.ts'
-import { isRetriable, KafkaError } from '../../client/index.ts'
-import type { ClusterClient } from '../../client/index.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { isRetriable, KafkaError } from '../errors.ts'
+import { alterConfigs } from './configs.ts'
+import type { ConfigValue } from './configs.ts'
 
 export const FLUSH_ON_APACHE = { name: 'flush.messages', value: '1' }
 
-/** Returns null if the topic flushes afterwards, and otherwise the setting that it needs. */
+/**
+ * Returns null if the topic flushes afterwards, and otherwise the setting that it needs. Throws the
+ * client's errors that are worth a retry.
+ */
 export async function turnOnFlushing(
   client: ClusterClient,
   topic: string,
@@ -28,7 +31,7 @@ export async function turnOnFlushing(
       await alterConfigs(client, { kind: 'topic', name: topic }, [FLUSH_ON_APACHE], false)
       return null
     } catch (error) {
-      if (!(error instanceof KafkaError) && !isRetriable(error)) throw error
+      if (!(error instanceof KafkaError) || isRetriable(error)) throw error
     }
   }
   return `${FLUSH_ON_APACHE.name}=${FLUSH_ON_APACHE.value}`
