@@ -203,6 +203,10 @@ export class Quorum {
       role.name === 'follower' ? role.leaderHighWatermark : leaderHighWatermark(this.#state)
     return known !== null && this.#delivery.offset >= known
   }
+  /** True while a peer's fetch waits for this node's disk. */
+  get isReadingForPeer(): boolean {
+    return this.#requests.isReading
+  }
   /**
    * True until this process has caught up for the first time: the listener may have only a part of
    * the log.
@@ -257,9 +261,14 @@ export class Quorum {
     if (this.#replica.isIdle) this.#replica.feed({ kind: 'keepAlive' })
   }
 
-  /** A leader resigns, if those of these other voters that are caught up form a majority. */
-  stepAside(voterIds: readonly number[]): void {
-    if (this.#state.role.name === 'leader') this.#replica.feed({ kind: 'stepAside', voterIds })
+  /**
+   * A leader resigns, if those of these other voters that are caught up form a majority.
+   *
+   * @param isUnreadable it cannot read its log, so those that are behind count too
+   */
+  stepAside(voterIds: readonly number[], isUnreadable: boolean): void {
+    if (this.#state.role.name === 'leader')
+      this.#replica.feed({ kind: 'stepAside', voterIds, isUnreadable })
   }
 
   /** Why {@link upgrade} cannot be called now; null: it can. */

@@ -30,6 +30,16 @@ test(
   },
 )
 
+test(
+  'a controller that cannot read its log resigns although a voter is behind',
+  { tags: 'ci' },
+  async () => {
+    const story = 'a hang while a voter is behind'
+    const plan = { seed: 1, story, sickness: 'hanging', hitsController: false } as const
+    expect((await runStory(plan, Trace.none)).failure).toBeNull()
+  },
+)
+
 test.for(byDepth(TYPICAL, TYPICAL, ALL))(
   'a node steps aside just where it may: %s, %s',
   { tags: 'ci' },

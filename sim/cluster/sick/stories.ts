@@ -1,4 +1,5 @@
 /** One story for each limit of stepping aside. */
+import { present } from '../../../src/base/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { Violation } from '../../violation.ts'
 import type { ClusterNode } from '../cluster.ts'
@@ -29,6 +30,8 @@ const ASIDE_MS = { hanging: 7_000, slow: 15_000 }
 const SICK_MS = 25_000
 const WELL_MS = 30_000
 const STALL_MS = 4_000
+/** A voter that is behind must first elect a controller that can give it the metadata. */
+const ELECTING_MS = 18_000
 const SECOND_DIR = '/second'
 const TWO_DIRS = { 'log.dirs': `${LOG_DIR},${SECOND_DIR}` }
 
@@ -58,6 +61,7 @@ export const STORIES = {
   'a stall, and then slow': { sickness: 'hanging', play: stallAndSlow },
   'a hang, and then another': { sickness: 'hanging', play: (cast) => twoHangs(cast, false) },
   'a hang beside a slow disk': { sickness: 'hanging', play: (cast) => twoHangs(cast, true) },
+  'a hang while a voter is behind': { sickness: 'hanging', play: hangBeforeCatchingUp },
   'one dir, and then the other': { sickness: 'hanging', properties: TWO_DIRS, play: twoDirs },
   'overloaded in turns': { sickness: 'hanging', play: overloadedInTurns },
 } satisfies Record<string, Story>
@@ -289,7 +293,27 @@ async function twoHangs(cast: Cast, staysSlow: boolean): Promise<void> {
   sicken(next, LOG_DIR, 'hanging', SICK_MS)
   // Writes that were under way when the hang began prove nothing.
   await scene.sleep(1_000)
-  await scene.expectWrites(11_000, (it) => it.replicas.length > it.minIsr && !alone.has(it.name))
+  const endOf = ({ running }: ClusterNode): number => running?.parts.quorum.nextOffset ?? 0
+  const withinMs = next === scene.controller && endOf(sick) < endOf(next) ? ELECTING_MS : 11_000
+  await scene.expectWrites(withinMs, (it) => it.replicas.length > it.minIsr && !alone.has(it.name))
+}
+
+/** The controller's disk hangs, and has the records without which a voter cannot help to commit. */
+async function hangBeforeCatchingUp(cast: Cast): Promise<void> {
+  const { scene, sick } = cast
+  const prng = scene.world.prng('behind')
+  const wellMs = scene.world.nowMs + 20_000
+  await stepsAside(cast, LOG_DIR, 20_000)
+  await scene.sleep(wellMs - prng.int(100, 1_000) - scene.world.nowMs)
+  const alone = new Set(scene.partitions.flatMap(({ isr, name }) => (isr.length < 2 ? name : [])))
+  sicken(present(scene.controller, 'a controller'), LOG_DIR, 'hanging', SICK_MS)
+  await scene.sleep(wellMs - scene.world.nowMs)
+  if (prng.chance(0.5)) sicken(sick, LOG_DIR, 'slow', 40_000, 170)
+  await scene.sleep(1_000)
+  await scene.expectWrites(
+    ELECTING_MS,
+    (it) => it.replicas.length > it.minIsr && !alone.has(it.name),
+  )
 }
 
 /** The metadata log's dir is well again, but not yet for long, when the data dir hangs. */

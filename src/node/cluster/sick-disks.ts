@@ -46,8 +46,8 @@ export class SickDisks {
   readonly #peers: PeerDisks
   readonly #isEnabled: boolean
   #ticksLeft = 0
-  /** For how many ticks in a row this node has lacked committed metadata, on a sick disk. */
-  #behindTicks = 0
+  /** For how many ticks in a row this node or a peer has waited for records that lie on its sick disk. */
+  #unreadTicks = 0
   #isClosed = false
 
   constructor(options: SickDisksOptions) {
@@ -167,15 +167,19 @@ export class SickDisks {
     const isSick = health.verdict !== null && health.symptom !== null
     quorum.isDiskStalled = mayAct && (isSick || dir.waits.oldestWaitMs() >= STALLED_MS)
     quorum.keepAlive()
-    this.#behindTicks = isSick && !quorum.isCaughtUp ? this.#behindTicks + 1 : 0
+    const isAwaited = !quorum.isCaughtUp || quorum.isReadingForPeer
+    this.#unreadTicks = isSick && isAwaited ? this.#unreadTicks + 1 : 0
     if (!isSick) return
     // A controller that cannot read its own log is of no use, however long an election takes.
-    const isStuck = this.#behindTicks > 1
+    const isStuck = this.#unreadTicks > 1
     const isWorse = (peer: DiskReport): boolean =>
       isStuck ? health.isWorseThan(peer) : health.isWorseThanVoter(peer)
     const isBetter = (id: number): boolean =>
       this.#peers.of(id)?.some((it) => it.holdsMetadata && isWorse(it)) === true
-    quorum.stepAside(quorum.peers.map(({ id }) => id).filter(isBetter))
+    quorum.stepAside(
+      quorum.peers.map(({ id }) => id).filter(isBetter),
+      isStuck && health.symptom === 'hanging',
+    )
   }
 
   /** A controller that answers ProbeDisks also checks the limits when a replica steps aside. */

@@ -204,14 +204,21 @@ export function onLeaderDiskFull(context: StepContext): void {
  * Resigns if a majority without the leader is caught up, which shows that their disks work.
  *
  * @param voterIds only these count. Default: all
+ * @param isUnreadable the leader cannot read its log. A voter that is behind can then catch up only
+ *   from another leader, so it counts too.
  */
-export function stepAside(context: StepContext, voterIds?: readonly number[]): void {
+export function stepAside(
+  context: StepContext,
+  voterIds?: readonly number[],
+  isUnreadable = false,
+): void {
   const { state, nowMs } = context
   const role = context.role('leader')
   if (role === null) return
   const { voters, timings } = state
   const ready = otherVoters(state).filter((voter) => {
     if (voterIds?.includes(voter.id) === false) return false
+    if (isUnreadable) return true
     const caughtUpMs = role.replicas.get(replicaName(voter))?.lastCaughtUpMs ?? -Infinity
     // Count only voters that were caught up within half a timeout; a live one fetches four times
     // per timeout. The leader resigns one timeout after its disk filled up, so a window of a whole

@@ -150,7 +150,7 @@ function dispatch(context: StepContext, event: QuorumEvent): void {
     case 'keepAlive':
       return keepAlive(context)
     case 'stepAside':
-      return stepAside(context, event.voterIds)
+      return stepAside(context, event.voterIds, event.isUnreadable)
     case 'snapshotWritten':
       return context.set({ log: withSnapshot(context.state.log, event.id) })
     case 'logStartMoved':

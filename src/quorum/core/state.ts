@@ -336,7 +336,11 @@ export type QuorumEvent =
   /** The disk is busy, so a flush may outlast the fetch timeout. */
   | { readonly kind: 'keepAlive' }
   /** The leader's disk hangs or is slow, and those of these voters are much better. */
-  | { readonly kind: 'stepAside'; readonly voterIds: readonly number[] }
+  | {
+      readonly kind: 'stepAside'
+      readonly voterIds: readonly number[]
+      readonly isUnreadable: boolean
+    }
   /** A snapshot of this node's own image. */
   | { readonly kind: 'snapshotWritten'; readonly id: SnapshotId }
   | { readonly kind: 'logStartMoved'; readonly base: SnapshotId }

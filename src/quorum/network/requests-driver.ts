@@ -1,4 +1,5 @@
 /** Handles the quorum's requests: takes a decoded request, and returns the response to encode. */
+import type { ReadResult } from '../../log/index.ts'
 import {
   AddRaftVoterApi,
   BeginQuorumEpochApi,
@@ -75,6 +76,7 @@ export class QuorumRequests {
   readonly #replica: Replica
   readonly #snapshots: Snapshots
   readonly #options: RequestsOptions
+  #readCount = 0
 
   constructor(
     deps: QuorumDeps,
@@ -88,6 +90,11 @@ export class QuorumRequests {
     this.#replica = replica
     this.#snapshots = snapshots
     this.#options = options
+  }
+
+  /** True while a fetch waits for this node's disk. */
+  get isReading(): boolean {
+    return this.#readCount > 0
   }
 
   async vote(
@@ -151,7 +158,13 @@ export class QuorumRequests {
     if (read === null) return writeFetchAnswer({ ...leaderInfo, ...reply }, logStart, NO_RECORDS)
     const maxBytes = Math.min(Math.max(parsed.maxBytes, 1), READ_BYTES_MAX)
     const options = { maxBytes, offsetEndMax: read.offsetEnd, minOneBatch: true }
-    const result = await this.#log.read(read.offset, options)
+    let result: ReadResult
+    this.#readCount += 1
+    try {
+      result = await this.#log.read(read.offset, options)
+    } finally {
+      this.#readCount -= 1
+    }
     // If leadership was lost during the read, the records may no longer be valid.
     if (leaderErrorCode(this.#replica.state, parsed.epoch) !== errorCodes.NONE) {
       const late = this.#replica.leaderInfo(errorCodes.NOT_LEADER_OR_FOLLOWER)
