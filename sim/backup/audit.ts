@@ -5,6 +5,7 @@
  * - Each point passes `checks.ts`.
  * - A log that keeps its records has all that were acknowledged before its `currentAtMs`.
  * - Every log has those from before the time that a restore reports as `completeUntilMs`.
+ * - An exact point has all events to which its store refers, and no value that was erased before.
  * - No gap is hidden: each record that has expired is in some point, or in a gap of some point.
  */
 import { completeUntilMsOf } from '../../src/archive/index.ts'
@@ -17,8 +18,10 @@ import { readRecords, wholeBatches } from '../../src/records/index.ts'
 import type { RecordView } from '../../src/records/index.ts'
 import { Violation } from '../violation.ts'
 import { checkLog, checkMetadata, checkOffset, isInGap, momentOf } from './checks.ts'
+import { checkErased } from './erasure.ts'
+import type { Erasure } from './erasure.ts'
 import type { Scene } from './scene.ts'
-import { EVENTS, INPUTS, READERS } from './shadow.ts'
+import { EVENTS, INPUTS, READERS, STORE } from './shadow.ts'
 import type { LogShadow } from './shadow.ts'
 
 /** In the value of an offset commit, after its version. */
@@ -27,11 +30,13 @@ const COMMITTED_OFFSET_AT = 2
 export class Audit {
   readonly #scene: Scene
   readonly #reader: ArchiveReader
+  readonly #erasure: Erasure | null
   /** By the place of their block, because points share most of them. */
   readonly #records = new Map<string, RecordView[]>()
   readonly #images = new Map<string, MetadataImage>()
 
-  constructor(scene: Scene, reader: ArchiveReader) {
+  constructor(scene: Scene, reader: ArchiveReader, erasure: Erasure | null) {
+    this.#erasure = erasure
     this.#scene = scene
     this.#reader = reader
   }
@@ -69,10 +74,21 @@ export class Audit {
       )
       const content = { ...archived, records: await this.#recordsOf(archived) }
       checkLog({ ...moment, surelyMs }, log, content)
+      if (this.#erasure !== null) checkErased(this.#erasure, moment, log, content)
       if (log.topic !== EVENTS || !point.isExact) continue
+      this.#checkStore(point, archived.end)
       const readers = { id: READERS, commits: shadow.commitsOf(READERS) }
       checkOffset(moment, readers, await this.#offsetOfReaders(point), archived.end)
     }
+  }
+
+  #checkStore({ id, logs }: Point, eventsEnd: number): void {
+    const { shadow } = this.#scene
+    const name = shadow.logs.find(({ topic }) => topic === STORE)?.name ?? ''
+    const needed = shadow.references.get(logs.get(name)?.end ?? 0) ?? 0
+    if (needed <= eventsEnd) return
+    const problem = `in point ${id}, the store refers to ${needed} events of ${eventsEnd}`
+    throw new Violation('store ahead', problem)
   }
 
   /** The group has one partition and no members, so each of its records is a commit. */

@@ -59,6 +59,10 @@ export interface BackupProfile extends ClusterProfile {
   readonly restoresEarly: boolean
   /** A deleted topic is brought back during the faults. */
   readonly revivesTopic: boolean
+  /** The compacted topic is erased after the faults. */
+  readonly erases: boolean
+  /** A replicated log refers to each batch of events, as a store does to what its outbox has published. */
+  readonly hasStore: boolean
   /** They follow the end of the original cluster. */
   readonly accidents: readonly Accident[]
 }
@@ -90,6 +94,8 @@ export function drawBackup(seed: number, bounds: ProfileBounds = {}): BackupProf
     ...cluster,
     ...own,
     seed,
+    erases: seed % 5 === 1,
+    hasStore: nodeCount > 1 && seed % 2 === 0,
     accidents: drawAccidents(seed),
     nodes: cluster.nodes.map((node) => ({
       ...node,
@@ -123,6 +129,8 @@ export function describeBackup(profile: BackupProfile): string {
     transactionVersion,
     restoresEarly,
     revivesTopic,
+    erases: profile.erases,
+    hasStore: profile.hasStore,
     accidents: profile.accidents,
   }
   return `${JSON.stringify(own)} ${describeCluster(profile)}`

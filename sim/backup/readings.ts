@@ -9,6 +9,7 @@ import type { Nemesis } from '../cluster/nemesis.ts'
 import type { SimProcess } from '../index.ts'
 import type { ARCHIVER_FAULT_KINDS } from './profile.ts'
 import type { Scene } from './scene.ts'
+import { STORE } from './shadow.ts'
 
 const LIST_OFFSETS = 2
 /** Where a request's frame has its API key. */
@@ -45,11 +46,13 @@ export class Readings {
         const connection = await network.connect(options)
         const write = connection.write.bind(connection)
         connection.write = (buffers, onSent) => {
-          if (buffers[0]?.readInt16BE(API_KEY_AT) === LIST_OFFSETS) {
-            this.#delay(process, connection)
-            this.#asked(node, options.host)
-          }
-          return write(buffers, onSent)
+          if (buffers[0]?.readInt16BE(API_KEY_AT) !== LIST_OFFSETS) return write(buffers, onSent)
+          this.#delay(process, connection)
+          this.#asked(node, options.host)
+          const frame = Buffer.concat(buffers)
+          if (!this.#isLate(frame)) return write(buffers, onSent)
+          process.io.clock.after(this.#prng.int(10, LATE_MS_MAX), () => write([frame], onSent))
+          return true
         }
         return connection
       },
@@ -86,6 +89,12 @@ export class Readings {
     connection.pause()
     const lateMs = isStalled ? prng.int(...STALL_MS) : prng.int(10, LATE_MS_MAX)
     io.clock.after(lateMs, () => connection.resume())
+  }
+
+  /** While a request about the store is late, the store goes on, and so do its events. */
+  #isLate(frame: Buffer): boolean {
+    const { hasStore, lateChance } = this.#scene.profile
+    return hasStore && !this.#isHealed && frame.includes(STORE) && this.#prng.chance(2 * lateChance)
   }
 
   #asked(archiver: ClusterNode, host: string): void {

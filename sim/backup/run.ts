@@ -12,13 +12,15 @@ import { Accidents } from './accidents.ts'
 import { addTopic, keepChanging, keepRecreating } from './admin.ts'
 import { Audit } from './audit.ts'
 import { Copier } from './copier.ts'
+import { eraseTable } from './erasure.ts'
+import type { Erasure } from './erasure.ts'
 import { EXPIRY_MS, isStoreFault, TICK_MS } from './profile.ts'
 import type { BackupProfile } from './profile.ts'
 import { Readings } from './readings.ts'
 import { Revival } from './revival.ts'
 import { Scene } from './scene.ts'
 import type { User } from './scene.ts'
-import { EVENTS, INPUTS, OUTPUTS, PIPELINES, TABLE } from './shadow.ts'
+import { EVENTS, INPUTS, OUTPUTS, PIPELINES, STORE, TABLE } from './shadow.ts'
 import type { LogShadow } from './shadow.ts'
 import { Site } from './site.ts'
 import { Store } from './store.ts'
@@ -41,6 +43,7 @@ export class BackupScenario extends Scenario<Scene> {
   readonly #admin = this.scene.user('admin')
   /** The site that was restored during the faults, if any. */
   #earlySite: Site | null = null
+  #erasure: Erasure | null = null
 
   constructor(profile: BackupProfile, trace: Trace) {
     const scene = new Scene(profile, trace)
@@ -66,7 +69,9 @@ export class BackupScenario extends Scenario<Scene> {
     await this.#user.poller.until('the start', () => cluster.isUp)
     // The inputs come last: where they are, so are the other topics.
     await addTopic(admin, OUTPUTS, PIPELINES.length, profile.compactsAll ? COMPACTED : {})
+    if (profile.hasStore) await addTopic(admin, `${STORE}.meta`, 1)
     const topics = [
+      ...(profile.hasStore ? [await addTopic(admin, STORE, 1)] : []),
       await addTopic(admin, EVENTS, 1, { ...SMALL_SEGMENTS, 'retention.ms': String(EXPIRY_MS) }),
       await addTopic(admin, TABLE, 1, COMPACTED),
       await addTopic(admin, INPUTS, PIPELINES.length),
@@ -82,7 +87,7 @@ export class BackupScenario extends Scenario<Scene> {
       return keepWriting(user, log, log.topic === TABLE ? THINK_MS / 2 : THINK_MS * 2)
     }
     return Promise.all([
-      ...scene.shadow.logs.map(write),
+      ...scene.shadow.logs.filter(({ topic }) => topic !== STORE).map(write),
       ...PIPELINES.map((index) => new Copier(scene.user(`copier ${index}`), index).run(THINK_MS)),
       keepRecreating(scene.user('owner'), (log) => this.#revival.deleted(log)),
       keepChanging(this.#admin),
@@ -95,6 +100,10 @@ export class BackupScenario extends Scenario<Scene> {
     this.#accidents.snapshotOriginal(forMs)
     await this.strikeUntil(this.world.nowMs + forMs, () => this.#strike())
     await this.#recover()
+    if (this.profile.erases) {
+      this.#erasure = await eraseTable(this.#user)
+      await this.#awaitExactPoint('the erasure', this.#erasure.knownMs)
+    }
     this.scene.isOver = true
   }
 
@@ -108,7 +117,7 @@ export class BackupScenario extends Scenario<Scene> {
     // A request that is still on its way may raise the floor above the oldest point.
     await this.#user.pause(IN_FLIGHT_MS_MAX)
 
-    const history = await new Audit(scene, await store.read(store.history())).run()
+    const history = await new Audit(scene, await store.read(store.history()), this.#erasure).run()
     scene.count('new runs', new Set(history.map(runOf)).size - 1)
     await this.#verify()
     await this.#earlySite?.check(history)
@@ -145,15 +154,18 @@ export class BackupScenario extends Scenario<Scene> {
   }
 
   async #recover(): Promise<void> {
-    const store = this.#store
     this.#readings.heal()
     this.nemesis.heal()
-    store.heal()
-    const healedMs = this.scene.wallMs
-    await this.#user.poller.retry('an exact point after the faults', async () => {
+    this.#store.heal()
+    await this.#awaitExactPoint('the faults', this.scene.wallMs)
+  }
+
+  #awaitExactPoint(after: string, afterMs: number): Promise<void> {
+    const store = this.#store
+    return this.#user.poller.retry(`an exact point after ${after}`, async () => {
       if (!store.hasPoint) return false
       const points = await (await store.read(store.snapshot())).points()
-      return points.some(({ isExact, timeMs }) => isExact && timeMs > healedMs)
+      return points.some(({ isExact, timeMs }) => isExact && timeMs > afterMs)
     })
   }
 

@@ -13,6 +13,8 @@ export const READERS = 'readers'
 export const TABLE = 'table'
 /** It is deleted and made again. */
 export const SCRATCH = 'scratch'
+/** Its topic `.meta` makes it a replicated log. Each of its batches follows one of {@link EVENTS}. */
+export const STORE = 'shop'
 
 /** A request, with all its retries. */
 export interface Act {
@@ -69,6 +71,8 @@ export class BackupShadow {
   /** By the names of {@link factNames}. */
   readonly facts = new Map<string, Fact>()
   readonly producerIds = new Set<number>()
+  /** For each end that {@link STORE} has had, the end of the events to which it refers. */
+  readonly references = new Map<number, number>()
   readonly #commits = new Map<string, Commit[]>()
 
   commitsOf(groupId: string): Commit[] {

@@ -5,7 +5,7 @@ import { expectOneOf } from '../cluster/transactions/requests.ts'
 import { groupShard } from '../cluster/transactions/router.ts'
 import type { Router } from '../cluster/transactions/router.ts'
 import type { User } from './scene.ts'
-import { READERS, TABLE } from './shadow.ts'
+import { READERS, STORE, TABLE } from './shadow.ts'
 import type { Act, LogShadow, Write } from './shadow.ts'
 
 /** The table has keys that change all the time, and keys that stay as they are for long. */
@@ -80,17 +80,24 @@ export async function keepWriting(user: User, log: LogShadow, pauseMsMax: number
   }
 }
 
-/** The same, and the group commits the end of each batch at once, as a consumer that keeps up. */
+/**
+ * The same, and the group commits the end of each batch at once, as a consumer that keeps up. A
+ * store, if there is one, notes it first.
+ */
 export async function keepCommitting(
   user: User,
   log: LogShadow,
   pauseMsMax: number,
 ): Promise<void> {
+  const { shadow } = user.scene
   const writer = new Writer(user, log)
+  const storeLog = shadow.logs.find(({ topic }) => topic === STORE)
+  const store = storeLog && new Writer(user, storeLog)
   while (!user.scene.isOver) {
     const offset = await writer.write()
+    if (store) shadow.references.set(await store.write(), offset)
     const act = user.begin()
-    user.scene.shadow.commitsOf(READERS).push({ act, offset })
+    shadow.commitsOf(READERS).push({ act, offset })
     const partitions = [
       { partitionIndex: log.partition, committedOffset: offset, committedMetadata: '' },
     ]

@@ -77,6 +77,8 @@ export interface QueuePlan {
   readonly isOld: boolean
   /** The run has the second queue of `results.ts`. */
   readonly asksForResults?: boolean
+  /** The run ends with the queue of `long-job.ts`. */
+  readonly hasLongJob?: boolean
   /** The operator calls `cancelAll`. */
   readonly empties: boolean
   /** Only in seeds with aimed power cuts. */
@@ -109,6 +111,7 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
     isOld: seed % 3 === 1,
     hasBackup: plan.hasBackup || restores,
     asksForResults: seed % 4 === 3,
+    hasLongJob: !restores && seed % 8 === 1,
     empties: empties(seed),
   }
   // A queue's first cancel or pause takes up to five seconds.

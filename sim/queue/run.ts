@@ -20,6 +20,7 @@ import { Backup } from './backup.ts'
 import { cutAtSteps } from './cuts.ts'
 import { endsOf, lettersOf, whatWaits } from './inspector.ts'
 import { Ledger } from './ledger.ts'
+import { checkBesideLongJob } from './long-job.ts'
 import { Mishaps } from './mishaps.ts'
 import { Operator } from './operator.ts'
 import { TICK_MS } from './profile.ts'
@@ -159,6 +160,7 @@ export class QueueScenario extends Scenario<Scene> {
     }
     await this.#judge()
     await this.#operator.checkWithoutWorkers()
+    if (this.profile.queue.hasLongJob) await checkBesideLongJob(this.scene)
     this.cluster.kill()
     if (this.#backup === null || !this.profile.queue.restores) return
     this.stopRestarts()

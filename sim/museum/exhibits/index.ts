@@ -150,6 +150,10 @@ import { oldTimestampExpiresAtOnce } from './old-timestamp-expires-at-once.ts'
 import { readOnlyLogRunsAhead } from './read-only-log-runs-ahead.ts'
 import { tailRunsAhead } from './tail-runs-ahead.ts'
 import { logOpensWithoutSegments } from './log-opens-without-segments.ts'
+import { backupKeepsErasedValues } from './backup-keeps-erased-values.ts'
+import { storeReadWithItsTopics } from './store-read-with-its-topics.ts'
+import { finishedJobIsCancelled } from './finished-job-is-cancelled.ts'
+import { finishedJobsAreCounted } from './finished-jobs-are-counted.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -257,6 +261,8 @@ export const exhibits: readonly Exhibit[] = [
   moverCommitsFirst,
   trimmerTakesWaitingJobs,
   redeliveredJobRunsInPlace,
+  finishedJobsAreCounted,
+  finishedJobIsCancelled,
   idClaimedOnlyByItsWriter,
   idBackedUpWithoutItsJob,
   deletedJobsTakenForAGap,
@@ -289,6 +295,8 @@ export const exhibits: readonly Exhibit[] = [
   anybodyIsAFollower,
   noSecondLook,
   offsetsReadLast,
+  storeReadWithItsTopics,
+  backupKeepsErasedValues,
   archiveMissesTombstone,
   gapNotReported,
   archiveContinuedByAny,
