@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createTopic, deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
 import { patternTypes } from '../../src/metadata/index.ts'
+import { errorCodes, UpdateFeaturesRequest } from '../../src/protocol/index.ts'
 import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ReplicatedLog } from '../../src/replicated/log.ts'
@@ -87,6 +88,28 @@ it.each([
     }
     expect(warnings).toEqual([expect.stringContaining(reason)])
   })(),
+)
+
+it(
+  'opening waits for a controller that has not registered, and so holds up share.version 2',
+  inWorld(async (world) => {
+    const warnings = processWarnings()
+    // oxlint-disable-next-line unbound-method -- it is called with `this` below
+    const { send } = NodeConnection.prototype
+    const errorMessage = 'Controller 3 has not registered.'
+    let refusalsLeft = 2
+    const spy = vi.spyOn(NodeConnection.prototype, 'send').mockImplementation(async function (
+      this: NodeConnection,
+      ...all
+    ) {
+      const isRefused = all[0].key === UpdateFeaturesRequest.key && refusalsLeft-- > 0
+      if (isRefused) return { errorCode: errorCodes.INVALID_UPDATE_VERSION, errorMessage }
+      return send.apply(this, all)
+    })
+    onTestFinished(() => spy.mockRestore())
+    await world.open('q')
+    expect([refusalsLeft, warnings]).toEqual([-1, []])
+  }),
 )
 
 it(

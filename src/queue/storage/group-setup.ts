@@ -9,6 +9,7 @@ import {
 import type { ConfigValue } from '../../client/admin/index.ts'
 import { askAhead, Backoff, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { QueueError } from '../errors.ts'
 import type { QueueLayout } from './layout.ts'
@@ -111,16 +112,27 @@ export async function setUpGroup(
  * Lets the broker write a dead letter for a record that has used up its deliveries, which it would
  * otherwise drop. That needs `share.version` 2, which every cluster that can run a queue supports.
  * Returns null, or why it could not and what to do.
+ *
+ * @param waitsForVoters throws a retriable error while a voter of a new cluster has not started yet
  */
 export async function enableBrokerDeadLetters(
   client: ClusterClient,
   { name, dead }: QueueLayout,
   groupConfigs: readonly ConfigValue[],
   shareVersion: number,
+  waitsForVoters: boolean,
 ): Promise<string | null> {
   const advice = `Run 'highwater queue create ${name}' as an administrator`
   const upgrade = () =>
-    updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
+    updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false).catch(
+      (error: unknown) => {
+        // This refusal has no error code of its own.
+        const isEarly = error instanceof KafkaError && error.message.includes('has not registered')
+        if (!isEarly || !waitsForVoters) throw error
+        const detail = 'a controller of the quorum has not started yet'
+        throw new KafkaError(errorCodes.BROKER_NOT_AVAILABLE, 'raise share.version to 2', detail)
+      },
+    )
   if (shareVersion < 2 && (await tryOptional(upgrade)) === null) {
     return `share.version is 1, and raising it was refused. ${advice}`
   }
