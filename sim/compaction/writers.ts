@@ -40,7 +40,8 @@ export class Writers {
    */
   uncommitted(): Buffer[] {
     const prng = this.#prng
-    const plain = Array.from({ length: prng.pick([1, 5]) }, () => this.plain())
+    // An open transaction would keep the cleaner away from these by itself.
+    if (prng.chance(0.5)) return Array.from({ length: 5 }, () => this.plain())
     const numbered = this.producers.flatMap(({ producerId, sequence, isOpen }) => {
       const producerEpoch = !isOpen && prng.chance(0.3) ? 1 : 0
       const first = producerEpoch === 0 ? sequence : 0
@@ -49,7 +50,7 @@ export class Writers {
         this.plain(1, { ...options, baseSequence: first + index }),
       )
     })
-    return [...plain, ...numbered]
+    return [this.plain(), ...numbered]
   }
 
   plain(count = 2, options: BatchOptions = {}): Buffer {

@@ -7,7 +7,7 @@ export const uncommittedValueWins: Exhibit<'compaction'> = {
   profile: 'compaction',
   needs: (run) => run.replicas > 1,
   complaint: /^compaction: key/,
-  seeds: 20,
+  seeds: 100,
   patches: [
     {
       file: 'src/log/compaction/plan.ts',
