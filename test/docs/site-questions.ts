@@ -111,6 +111,16 @@ export const QUESTIONS: ReadonlyArray<{ readonly answers: RegExp; readonly typed
   { answers: /store.html#query/, typed: ['find rows by value'] },
   { answers: /store.html#list-keys/, typed: ['iterate over all keys'] },
   { answers: /store.html#several/, typed: ['open the database from two processes'] },
+  { answers: /store.html#get-set/, typed: ['delete all rows of a table'] },
+  { answers: /upgrade.html#upgrading/, typed: ['unknown option error after upgrading'] },
+  { answers: /http.html#host-and-origin/, typed: ['prometheus gets 403 from /metrics'] },
+  { answers: /recovery.html#short/, typed: ['partition has no leader after I restored old files'] },
+  {
+    answers: /store-and-topics.html#inboxes/,
+    typed: ['replay a topic into my store from the start'],
+  },
+  { answers: /migrate.html/, typed: ['move from apache kafka to highwater'] },
+  { answers: /deploys.html/, typed: ['change the rules of a state machine safely'] },
   { answers: /settings.html#row-mininsync/, typed: ['min.insync.replicas'] },
   { answers: /log.html#openstore/, typed: ['openStore'] },
 ]
