@@ -24,6 +24,9 @@ export async function restartWhileUnwritable(
 ): Promise<void> {
   const whenReady = (program: Program | undefined): Promise<void> =>
     scene.until(() => (program?.isReady ? null : 'a program has no open queue'))
+  // Without the only in-sync replica of a coordinator's partition, the groups would not work.
+  const whoLags = () => (areAllInSync(scene) ? null : 'a replica is not in sync')
+  if (whoLags() !== null) await scene.until(whoLags)
   await whenReady(adder)
   for (const name of [LAYOUT.name, LAYOUT.delayed, LAYOUT.dead]) {
     const changes = [{ name: 'min.insync.replicas', value: '3' }]
@@ -49,4 +52,12 @@ export async function restartWhileUnwritable(
   }
   await Promise.all(workers.map(restart))
   victim.isHeld = false
+}
+
+function areAllInSync({ cluster }: Scene): boolean {
+  return cluster.nodes.every(({ running }) => {
+    if (!running) return false
+    const partitions = [...running.metadata.image.topics].flatMap((topic) => topic.partitions)
+    return partitions.every(({ isr, replicas }) => isr.length === replicas.length)
+  })
 }
