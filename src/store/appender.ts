@@ -86,8 +86,8 @@ export class Appender {
         // If only a claim has taken its offset, it has lost no race, and need not get in line.
         if (lostAt >= 0) await this.#awaitBriefly(() => machine.appliedEnd > lostAt)
         const isOvertaken = machine.state.revision !== revision || machine.appliedEnd <= lostAt
-        if ((lostAt >= 0 && isOvertaken) || this.#line.length > 0)
-          await this.#awaitTurn(lostAt, revision)
+        // Overtaken before it has sent, it gets in line too: else nobody would learn that it waits.
+        if (isOvertaken || this.#line.length > 0) await this.#awaitTurn(lostAt, revision)
         if (machine.state.revision !== revision) return false
       } catch (error) {
         throw notStored(error)

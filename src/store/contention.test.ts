@@ -1,6 +1,7 @@
 /** Busy instances of a replicated store take turns, also with one that knows nothing of those that wait. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ReplicatedMachine } from '../replicated/index.ts'
+import { Appender } from './appender.ts'
 import { add, onApacheKafka, replicated } from './store-world.fixture.ts'
 import type { Place, TestStore } from './store-world.fixture.ts'
 
@@ -50,5 +51,34 @@ describe.each([
         const counts = stores.map((store) => last.filter((it) => it === store).length)
         expect(Math.min(...counts)).toBeGreaterThan(TRANSACTIONS / stores.length / 2)
       })(),
+  )
+
+  test(
+    'an instance gets its turn although it is always overtaken before it sends',
+    run(async (place) => {
+      const [slow, fast] = [await place.open(), await place.open()]
+      const append = Reflect.get(Appender.prototype, 'append')
+      const spy = vi.spyOn(Appender.prototype, 'append')
+      await slow.transact(add('ann', 1))
+      const [slowAppender] = spy.mock.contexts
+      // As on a busy machine, where a turn of the event loop takes longer than the other's commit.
+      spy.mockImplementation(async function (this: Appender, ...args) {
+        if (this === slowAppender)
+          await new Promise<void>((resolve) => place.io.clock.after(30, resolve))
+        return append.apply(this, args)
+      })
+      const progress = { runs: 0, isStored: false }
+      const keepBusy = async (): Promise<void> => {
+        while (!progress.isStored && progress.runs < 10) await fast.transact(add('ann', 1))
+      }
+      const busy = keepBusy()
+      await slow.transact((tx) => {
+        progress.runs += 1
+        return add('ann', 1)(tx)
+      })
+      progress.isStored = true
+      await busy
+      expect(progress.runs).toBeLessThan(5)
+    }),
   )
 })
