@@ -163,7 +163,10 @@ export class PipelineProgram {
     scene.failing(() => check(kind !== 'aborted', 'aborted record', `the inbox gets ${origin}`))
     work(scene, tx, this.#prng, { record, origin })
     if (kind === 'large') tx.set('ballast', 'record', BALLAST)
-    if (kind === 'poison' && scene.isPoisonous) throw new Error('The record is poisoned')
+    if (kind === 'poison' && scene.isPoisonous) {
+      scene.poisonedOffset ??= record.offset
+      throw new Error('The record is poisoned')
+    }
   }
 
   #messageOf({ id, value, key }: Given): Message {

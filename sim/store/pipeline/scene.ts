@@ -22,6 +22,8 @@ export class PipelineScene {
   fromMs: number | undefined
   /** Poisoned records throw, and so does the handler for this key. */
   isPoisonous = false
+  /** That of the first record whose function has thrown for it. */
+  poisonedOffset: number | null = null
   failingKey: string | null = null
   readonly #clocks: readonly Machine[]
   #aheadMs = 0

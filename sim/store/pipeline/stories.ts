@@ -73,9 +73,14 @@ export const STORIES: Readonly<Record<Story, (stage: Stage) => Promise<void>>> =
     const { ending, topics } = stage
     const { scene } = ending
     scene.isPoisonous = true
-    const offset = await topics.write(0, 'poison')
+    scene.poisonedOffset = null
+    // A write whose answer is lost is repeated, so its offset may not be that of the first poison.
+    await topics.write(0, 'poison')
     await topics.write(0)
-    await expectReport(stage, `log.inbox.failed: Cannot apply offset ${offset} of partition 0`, 0)
+    await ending.until('a report of the poisoned record', () => {
+      const text = `log.inbox.failed: Cannot apply offset ${scene.poisonedOffset} of partition 0`
+      return scene.reports.some((it) => it.includes(text))
+    })
     const other = await topics.write(1)
     await ending.until('a partition beside one that fails', () =>
       scene.model.applied.some((it) => it.partition === 1 && it.offset === other),
