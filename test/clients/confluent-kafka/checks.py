@@ -387,6 +387,9 @@ def group_checks(checks):
             return False
 
         eventually("the replaced member is fenced", fenced)
+        # librdkafka can hang in `close` while an assignment waits for the next poll.
+        share([a, usurper])
+        expect_equal("the partitions of the replaced member", usurper.assigned, before)
         for member in (a, again, usurper):
             member.close()
 
