@@ -36,3 +36,17 @@ test("a start flushes a killed process's removal of the journal", async () => {
   await lives.reopenAfter('kill')
   expect(removal()).toEqual([])
 })
+
+test('a segment is flushed before it is deleted, since a power cut can bring it back', async () => {
+  const lives = new Lives(1, { hasJournal: true })
+  const log = await lives.open()
+  await lives.commit(log, 30)
+  const { volume } = lives.machine
+  const first = /0{20}\.log$/
+  expect(unflushed(volume, first)).not.toEqual([])
+  const segment = unflushedBefore(volume, 'rename', first, first)
+  log.highWatermark = 30
+  log.roll()
+  await lives.world.settle(log.deleteRecordsBefore(30))
+  expect(segment()).toEqual([])
+})

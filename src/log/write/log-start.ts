@@ -10,6 +10,7 @@ import { LogError } from '../errors.ts'
 import { saveCleanerCheckpoint } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import type { Segment } from '../segments/segment.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
 /**
@@ -130,6 +131,7 @@ function persistLogStart(log: LogState): Promise<boolean> {
     await writer.whenQueueDrained()
     await syncUpToLogStart(log, logStart)
     if (deletableSegments.length > 0) {
+      await syncJournaledBytes(log, deletableSegments)
       // Make the new first segment and its producer snapshot durable before deleting older ones.
       await health.awaitOrTakeOffline(log.snapshots.sync())
       await health.awaitOrTakeOffline(log.directorySync.sync())
@@ -173,6 +175,19 @@ async function syncUpToLogStart(log: LogState, logStart: number): Promise<void> 
   if (log.flushState.hasUncheckpointedGap) await succeedsUnlessDiskFull(saveCleanerCheckpoint(log))
   await log.env.health.awaitOrTakeOffline(segment.syncAppends())
   await log.env.health.awaitOrTakeOffline(log.directorySync.sync())
+}
+
+/**
+ * Fsyncs segments that are about to be deleted. The commit journal frees their bytes at once, but a
+ * power loss can undo the deletion. A segment that came back short would look like lost records.
+ */
+async function syncJournaledBytes(log: LogState, segments: readonly Segment[]): Promise<void> {
+  const { journal, health } = log.env
+  if (journal === null) return
+  for (const segment of segments) {
+    if (segment.durability.syncedBytes < segment.sizeBytes)
+      await health.awaitOrTakeOffline(segment.sync())
+  }
 }
 
 async function succeedsUnlessDiskFull(write: Promise<void>): Promise<boolean> {
