@@ -117,6 +117,7 @@ export {
   mayBeRestored,
   RESTORE_KEY,
   RESTORED_EPOCH_LEAP,
+  RESTORED_PRODUCER_ID_MIN,
   restoreMarkOf,
 } from './restore-mark.ts'
 export type { RestoreMark } from './restore-mark.ts'

@@ -37,7 +37,7 @@ export function isRestoring(values: ReadonlyMap<string, string>): boolean {
 /** More than the elections between a point and a topic's deletion, whose epochs clients may remember. */
 export const RESTORED_EPOCH_LEAP = 1_000
 /** A restored cluster's producer ids begin at the time in microseconds, which no other reaches. */
-const RESTORED_PRODUCER_ID_MIN = 1e15
+export const RESTORED_PRODUCER_ID_MIN = 1e15
 
 /**
  * True in a restored cluster and for a restored topic, by the leaps that they have made. Also true

@@ -1,7 +1,8 @@
 /**
  * - `LOG_DIR_FAILED`: a write or flush in the metadata log dir failed; the node must stop.
  * - `DAMAGED`: quorum-state, a snapshot or the log is invalid, or an assertion has failed.
- * - `UNSUPPORTED`: the metadata has a record, level or setting that this version does not know.
+ * - `UNSUPPORTED`: the metadata has a record, level or setting that this version does not know,
+ *   or the node refuses it for another reason (`refusalOf`).
  * - `NO_VOTERS`: neither the log nor the configuration names any controller.
  * - `NOT_VOTER`: the only voter is this node with another directory id, and no peer is known.
  * - `COPY`: the log is an old copy, or a copy that would disturb its running original.

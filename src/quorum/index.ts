@@ -22,7 +22,12 @@ export {
 } from './storage/stored-driver.ts'
 export type { MetadataFiles } from './storage/stored-driver.ts'
 export { METADATA_BATCH_SIZE_MAX } from './storage/metadata-batch.ts'
-export { isRestoredClusterId, newRestoredClusterId } from './format/format.ts'
+export {
+  isIdOfRestore,
+  isRestoredClusterId,
+  newRestoredClusterId,
+  newUnpreparedClusterId,
+} from './format/format.ts'
 export { judgeNewVoter } from './format/new-voter.ts'
 export type { PeerReport } from './format/new-voter.ts'
 export { askPeer, listenAsUnformatted } from './format/new-voter-driver.ts'

@@ -30,7 +30,7 @@ export interface RestoreOptions extends VoterFlags, DamageOptions {
   readonly mayBeInexact?: boolean | undefined
   /** What the first node's restore has made. It fits only that point, brokers, retention and damage. */
   readonly clusterId?: string | undefined
-  /** Without a `clusterId`: the UUID that the new one begins like. Default: a random one. */
+  /** Without a `clusterId`: the UUID that the new one begins like. Default: `restore-…`. */
   readonly idBeginning?: string | undefined
   /** All brokers of the new cluster. Default: see `defaultBrokers`. */
   readonly brokers?: readonly NewBroker[] | undefined

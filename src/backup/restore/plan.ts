@@ -2,12 +2,12 @@
 import { dirname } from 'node:path'
 import { ArchiveError, completeUntilMsOf, sizeOf, withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
-import { formatSize, partitionName, present, randomUuid } from '../../base/index.ts'
+import { formatSize, partitionName, present } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { METADATA_VERSION, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import type { LogSpec } from '../../log/index.ts'
-import { isRestoredClusterId, planFormat } from '../../quorum/index.ts'
+import { isRestoredClusterId, newUnpreparedClusterId, planFormat } from '../../quorum/index.ts'
 import type { FormatOptions } from '../../quorum/index.ts'
 import { damageWarnings, findDamage, missingRanges } from '../damage.ts'
 import type { Damage } from '../damage.ts'
@@ -183,7 +183,7 @@ function chooseClusterId(
   const known = given ?? earlier?.clusterId
   if (known !== undefined && fits(known, agreement)) return known
   if (given === undefined)
-    return clusterIdFor(idBeginning ?? randomUuid((size) => entropy.randomBytes(size)), agreement)
+    return clusterIdFor(idBeginning ?? newUnpreparedClusterId(entropy), agreement)
   if (isRestoredClusterId(given)) {
     throw new RestoreError(
       'INVALID',

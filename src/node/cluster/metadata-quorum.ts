@@ -10,6 +10,7 @@ import type { NodeConfig } from '../config/node-config.ts'
 import { checkMetadataEnd } from '../storage/evidence.ts'
 import type { Identity } from '../storage/identity.ts'
 import type { LastRun } from '../storage/last-run.ts'
+import { emptyClusterCheck } from './empty-cluster.ts'
 import { ownAddressesOf } from './moves.ts'
 import { SupportCheck } from './support-check.ts'
 
@@ -42,6 +43,7 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
   })
   checkMetadataEnd(io.disk, config, log.logEnd, logs.previousBrokerEpoch)
   const support = new SupportCheck(io, config, identity.nodeId)
+  const emptyClusterRefusalOf = emptyClusterCheck(io.disk, config, identity.clusterId)
   const [listenerName] = config.listeners.controllerNames
   const disk = logs.diskOf(config.metadataLogDir)
   const deps = { ...io, disk, security: options.security.toControllers, health: options.detector }
@@ -75,7 +77,8 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
       snapshotAfterBytes: settings.get('metadata.log.max.record.bytes.between.snapshots'),
       retainedBytes: settings.get('metadata.max.retention.bytes'),
     },
-    refusalOf: (image, kraftVersion) => support.refusalOf(image, kraftVersion),
+    refusalOf: (image, kraftVersion) =>
+      support.refusalOf(image, kraftVersion) ?? emptyClusterRefusalOf(image),
     onLeaderChange: (change) => leadership.changed(change),
     onFailure: (error) => options.onFailure(error),
   })

@@ -2,6 +2,7 @@
  * What formatting writes, as bytes: identity of a log dir, first voters, feature levels
  * (kafka-storage; Formatter in Apache Kafka).
  */
+import { randomUuid, uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { Entropy } from '../../io/index.ts'
 import type { MetaProperties } from '../../log/index.ts'
@@ -94,4 +95,15 @@ export function isRestoredClusterId(id: string): boolean {
 /** Its last four bytes are zero, for the restore's checksum. */
 export function newRestoredClusterId(entropy: Entropy): Uuid {
   return `restored-${entropy.randomBytes(4).toString('hex').slice(1)}AAAAAA`
+}
+
+/** The same for a restore without `--prepare`, such as `restore-5f0c2a9eYw3kLQ`. */
+export function newUnpreparedClusterId(entropy: Entropy): Uuid {
+  const random = uuidToBytes(randomUuid((size) => entropy.randomBytes(size)))
+  return `restore-${random.toString('hex', 0, 4)}AAAAAA`
+}
+
+/** True for the ids of both kinds of restore. Before 0.8.0, those without `--prepare` were random. */
+export function isIdOfRestore(id: string): boolean {
+  return isRestoredClusterId(id) || /^restore-[\da-f]{8}[\w-]{5}[AQgw]$/.test(id)
 }
