@@ -171,9 +171,9 @@ export class Archiver {
 
     const upkeepEndMs = endedMs + Math.max(intervalMs, endedMs - beganMs) / 4
     const upkeepBytes = Math.max(UPKEEP_BYTES_MIN, result.fetchedBytes)
-    await mirror.keepUp(
-      (bytes) => bytes >= upkeepBytes || this.#isUrgent || clock.monotonicMs() >= upkeepEndMs,
-    )
+    const mustPause = (): boolean => this.#isUrgent || clock.monotonicMs() >= upkeepEndMs
+    await mirror.keepUp((bytes) => bytes >= upkeepBytes || mustPause())
+    if (mirror.sweep.isDue) await mirror.sweepOn(mustPause)
     if (result.unfinished > 0) return endedMs
     if (result.doubts.length > 0) return endedMs + this.#retryDelayMs()
     return beganMs + periodMs(intervalMs, endedMs - beganMs)
@@ -307,10 +307,10 @@ export class Archiver {
 
   /** After a base: deletes what has passed the retention. */
   async #clean(mirror: Mirror): Promise<void> {
-    const { writer } = mirror
+    const { writer, sweep } = mirror
     this.#isCleaning = true
     try {
-      const { points, packs } = await writer.clean()
+      const { points, packs } = await writer.clean((floor) => sweep.noteFloor(floor))
       if (points + packs > 0) this.#emit({ kind: 'cleaned', points, packs })
     } catch (error) {
       if (writer === this.#mirror?.writer || error instanceof AssertionError) {

@@ -12,6 +12,7 @@ import { FollowedLog } from './followed-log.ts'
 import type { FollowTools } from './followed-log.ts'
 import { rescue } from './repack.ts'
 import { emptyLog, gapsAfter, sparsePacksOf } from './rules.ts'
+import { Sweep } from './sweep.ts'
 import { UpkeepQueue } from './upkeep.ts'
 
 const FILE_BLOCK_BYTES = 4 * 1024 * 1024
@@ -28,6 +29,7 @@ export interface MirrorOptions {
 
 export class Mirror {
   readonly writer: ArchiveWriter
+  readonly sweep: Sweep
   readonly #clock: Clock
   readonly #source: Source
   readonly #options: MirrorOptions
@@ -58,6 +60,7 @@ export class Mirror {
 
   constructor(clock: Clock, source: Source, writer: ArchiveWriter, options: MirrorOptions) {
     this.writer = writer
+    this.sweep = new Sweep(writer, options.retentionMs)
     this.#clock = clock
     this.#source = source
     this.#options = options
@@ -199,6 +202,26 @@ export class Mirror {
     for await (const { log, sizeBytes } of this.#upkeep.moves()) {
       this.#touched.add(log)
       if (mustPause((movedBytes += sizeBytes))) break
+    }
+  }
+
+  /** Goes on with the sweep. Call it between rounds. It changes only where blocks lie. */
+  async sweepOn(mustPause: () => boolean): Promise<void> {
+    const extentsOfLogs = Array.from(this.#logs.values(), ({ archived }) => archived.extents)
+    const used = [...extentsOfLogs, ...this.#files.values()].flat()
+    const copies = await this.sweep.goOn(used, mustPause)
+    const isMoved = (block: Block): boolean => copies.has(block)
+    const moved = <B extends Block>(block: B): B =>
+      isMoved(block) ? { ...block, ...copies.get(block) } : block
+    for (const log of this.#logs.values()) {
+      if (!log.archived.extents.some(isMoved)) continue
+      log.archived = { ...log.archived, extents: log.archived.extents.map(moved) }
+      this.#touched.add(log)
+    }
+    for (const [name, blocks] of this.#files) {
+      if (!blocks.some(isMoved)) continue
+      this.#files.set(name, blocks.map(moved))
+      this.#hasOtherChanges = true
     }
   }
 

@@ -265,6 +265,7 @@ export class Rig {
     const read = async () => {
       const reader = await ArchiveReader.open(this.#io, this.store, {
         id: this.archiver.status.line?.identity.id,
+        key: this.options.key,
       })
       const { point } = await reader.choose({ id })
       return this.#stateAt(await reader.load(point.id), reader)
@@ -279,7 +280,7 @@ export class Rig {
   }
 
   async #checkPoints(): Promise<void> {
-    const reader = await ArchiveReader.open(this.#io, this.store, {})
+    const reader = await ArchiveReader.open(this.#io, this.store, { key: this.options.key })
     const exact = (await reader.points()).filter(({ isExact }) => isExact)
     ok(exact.length > 0)
     const known = new Map(this.points.map((point) => [point.id, point]))
@@ -292,7 +293,8 @@ export class Rig {
 
   async #stateAt(point: Point, opened?: ArchiveReader): Promise<Map<string, string>> {
     const id = this.archiver.status.line?.identity.id
-    const reader = opened ?? (await ArchiveReader.open(this.#io, this.store, { id }))
+    const reader =
+      opened ?? (await ArchiveReader.open(this.#io, this.store, { id, key: this.options.key }))
     const state = new Map([['file', String(await reader.readFile(point, 'file'))]])
     for (const [name, log] of point.logs) {
       const entries: Entry[] = []

@@ -8,6 +8,7 @@ import { getClaim, getPoint } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
 import type { Folder } from '../folder.ts'
+import type { PointBody } from '../format/bodies.ts'
 import {
   BASES,
   CHANGES,
@@ -36,6 +37,8 @@ export interface Cleaning {
   /** The place of the newest exact point, which stays however old it is. */
   readonly exactPlace: string | null
   readonly retentionMs: number
+  /** Is given the oldest base that stays, unless a hold stops the cleaning before it is read. */
+  readonly onFloor?: ((body: PointBody) => void) | undefined
 }
 
 const DELETES_AT_ONCE = 8
@@ -75,7 +78,7 @@ export async function clean(
     if (bases.at(-1)?.key !== base.key) throw notListed(folder, base.key)
     const floor = bases.find((candidate) => candidate.place === place)
     if ((await holds.isHeld()) || floor === undefined) return NOTHING_CLEANED
-    return await cleanBelow(archive, holds, { catalog, floor, ownRun: base.run })
+    return await cleanBelow(archive, holds, { catalog, floor }, cleaning)
   } catch (error) {
     // Nothing is amiss if another writer has cleaned further meanwhile.
     const isOvertaken = async () => base.place < catalog.floor || place < (await readFloor(folder))
@@ -96,17 +99,19 @@ export async function ifPossible(work: () => Promise<unknown>): Promise<void> {
 async function cleanBelow(
   archive: Archive,
   holds: HoldWatch,
-  { catalog, floor, ownRun }: { catalog: Catalog; floor: PointName; ownRun: string },
+  { catalog, floor }: { catalog: Catalog; floor: PointName },
+  { base, onFloor }: Cleaning,
 ): Promise<Cleaned> {
   const { folder } = archive
   const { place } = floor
   // A base that cannot be read must not take the place of older ones that can.
   const body = await getPoint(archive, floor)
+  onFloor?.(body)
   if (place !== catalog.floor) await folder.put(FLOORS + place, [])
 
   // Whoever takes a hold or writes a claim from now on sees the floor.
   if (await holds.isHeld()) return NOTHING_CLEANED
-  const kept = await claimedPacks(archive, floor.run, ownRun, catalog.bases)
+  const kept = await claimedPacks(archive, floor.run, base.run, catalog.bases)
   const { packNumberEnd, pendingPacks } = present(body.base, 'the floor is a base')
   for (const pack of [...body.packs.keys(), ...pendingPacks]) kept.add(pack)
 

@@ -67,6 +67,15 @@ export class Packer {
     return { pack, position, sizeBytes, crc }
   }
 
+  /** Adds blocks that share their pack with no others. No other call may run meanwhile. */
+  async addPack<K>(contents: ReadonlyMap<K, Buffer>): Promise<Map<K, Block>> {
+    const blocks = new Map<K, Block>()
+    this.#seal()
+    for (const [key, bytes] of contents) blocks.set(key, await this.add(bytes))
+    this.#seal()
+    return blocks
+  }
+
   /** Ends the open pack, and hands over the packs since the last call. */
   flush(): Flushed {
     this.#seal()

@@ -17,7 +17,7 @@ import { HoldWatch } from '../holds.ts'
 import type { Block, Pack, Point, PointContent } from '../point.ts'
 import { listPoints } from '../reading/catalog.ts'
 import { clean, ifPossible, NOTHING_CLEANED } from './cleaning.ts'
-import type { Cleaned } from './cleaning.ts'
+import type { Cleaned, Cleaning } from './cleaning.ts'
 import { beginRun, findOwnArchive, superseded } from './opening.ts'
 import type { Run, WriterOptions } from './opening.ts'
 import { Packer } from './packer.ts'
@@ -156,6 +156,11 @@ export class ArchiveWriter {
     return this.#packer.add(bytes)
   }
 
+  /** Like {@link add}, but the blocks share their pack with no others. Add nothing else meanwhile. */
+  addPack<K>(contents: ReadonlyMap<K, Buffer>): Promise<Map<K, Block>> {
+    return this.#packer.addPack(contents)
+  }
+
   /**
    * Writes a point, after all blocks that were added. One commit runs at a time.
    *
@@ -203,12 +208,12 @@ export class ArchiveWriter {
    * Deletes what has passed the retention, if the last point was a base. It may run beside
    * {@link add} and {@link commit}, and its failure leaves the writer usable.
    */
-  async clean(): Promise<Cleaned> {
+  async clean(onFloor?: Cleaning['onFloor']): Promise<Cleaned> {
     const base = this.#lastName
     const retentionMs = this.#retentionMs
     if (base?.isBase !== true || retentionMs === Infinity) return NOTHING_CLEANED
     const exactPlace = this.#lastExact === null ? null : placeOfId(this.#lastExact.id)
-    return clean(this.#archive, this.#holds, { base, exactPlace, retentionMs })
+    return clean(this.#archive, this.#holds, { base, exactPlace, retentionMs, onFloor })
   }
 
   /** Rejects if the archive is gone. Asks the store unless it has since `sinceMs` (monotonic). */
