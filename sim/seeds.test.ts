@@ -42,7 +42,8 @@ const BACKUP_COMMON = 'exact points, new runs, restores'
 const BACKUP_RARE =
   'inexact points, gaps, takeovers, cleaned points, cleaned packs, deleted topics, ' +
   'restores to another size, interrupted restores, restores during the faults, revived topics, ' +
-  'wipes, rollbacks, clones, restarts, new lines, damaged objects'
+  'wipes, rollbacks, clones, restarts, new lines, damaged objects, ' +
+  'restores around damage, retentions after a restore'
 const QUEUE_COMMON = 'jobs, delayed jobs, failed attempts, dead letters'
 const QUEUE_RARE =
   'records of a topic, time limits, lost locks, repeats, letters of crashing jobs, ' +

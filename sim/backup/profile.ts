@@ -65,6 +65,8 @@ export interface BackupProfile extends ClusterProfile {
   readonly hasStore: boolean
   /** They follow the end of the original cluster. */
   readonly accidents: readonly Accident[]
+  /** What a restore at the very end meets: a damaged extent, or retention at work. */
+  readonly lastRestore: 'damaged' | 'expiring' | null
 }
 
 export function drawBackup(seed: number, bounds: ProfileBounds = {}): BackupProfile {
@@ -97,6 +99,7 @@ export function drawBackup(seed: number, bounds: ProfileBounds = {}): BackupProf
     erases: seed % 5 === 1,
     hasStore: nodeCount > 1 && seed % 2 === 0,
     accidents: drawAccidents(seed),
+    lastRestore: ([null, 'damaged', 'expiring'] as const)[seed % 3] ?? null,
     nodes: cluster.nodes.map((node) => ({
       ...node,
       driftPpm: 0,
@@ -132,6 +135,7 @@ export function describeBackup(profile: BackupProfile): string {
     erases: profile.erases,
     hasStore: profile.hasStore,
     accidents: profile.accidents,
+    lastRestore: profile.lastRestore,
   }
   return `${JSON.stringify(own)} ${describeCluster(profile)}`
 }

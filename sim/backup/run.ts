@@ -129,6 +129,23 @@ export class BackupScenario extends Scenario<Scene> {
     const other = store.points.find(({ lineId }) => lineId !== CLUSTER_ID)
     if (other !== undefined) throw new Violation('needless line', `${other.sender} has begun one`)
     await this.#accidents.run()
+    await this.#restoreEvents(history)
+  }
+
+  /** One more restore, of any exact point with events: around damage, or with retention at work. */
+  async #restoreEvents(history: readonly Point[]): Promise<void> {
+    const { scene } = this
+    const { prng } = this.#user
+    const { lastRestore } = scene.profile
+    const log = scene.shadow.logs.find(({ topic }) => topic === EVENTS)
+    if (lastRestore === null || log === undefined) return
+    const points = history.filter((it) => it.isExact && it.logs.get(log.name)?.extents.length)
+    if (points.length === 0) return
+    const isDamaged = lastRestore === 'damaged'
+    const properties = isDamaged ? {} : { 'log.retention.check.interval.ms': '200' }
+    const site = new Site(scene, this.#store, prng.pick(SITE_SIZES), properties)
+    if (isDamaged) await site.checkDamaged(prng.pick(points), log)
+    else await site.checkRetention(prng.pick(points), log)
   }
 
   async #restoreEarly(): Promise<void> {

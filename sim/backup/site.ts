@@ -1,23 +1,26 @@
 /** New machines with empty disks, on which one point is restored and started. */
 import { ArchiveError } from '../../src/archive/index.ts'
-import type { Point } from '../../src/archive/index.ts'
+import type { Gap, Point } from '../../src/archive/index.ts'
+import { PACKS } from '../../src/archive/format/names.ts'
 import { restoreNode } from '../../src/backup/restore/index.ts'
 import type { RestoreOptions, RestoreReport } from '../../src/backup/restore/index.ts'
 import { present } from '../../src/base/index.ts'
 import { StoreError } from '../../src/io/index.ts'
 import { readRestoreNode } from '../../src/node/index.ts'
-import { Cluster } from '../cluster/cluster.ts'
+import { CLUSTER_ID, Cluster } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/cluster.ts'
 import { calmCluster } from '../cluster/profile.ts'
 import type { NodePlan } from '../cluster/profile.ts'
+import { startOffset } from '../cluster/transactions/requests.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { SimProcess } from '../index.ts'
+import type { SimProcess, SimStore } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { momentOf } from './checks.ts'
-import { AUTHORIZER } from './profile.ts'
+import { AUTHORIZER, EXPIRY_MS } from './profile.ts'
 import { checkRestored } from './restored.ts'
 import { plansOn, User } from './scene.ts'
 import type { Scene } from './scene.ts'
+import type { LogShadow } from './shadow.ts'
 import type { Store } from './store.ts'
 
 const START_MS_MAX = 30_000
@@ -31,12 +34,16 @@ export class Site {
   readonly #cluster: Cluster
   readonly #user: User
   #report: RestoreReport | null = null
+  /** What the restore reads in place of the store. */
+  #objects: SimStore | null = null
+  /** The records that it cannot read. */
+  readonly #lost: Gap[] = []
 
-  constructor(scene: Scene, store: Store, nodeCount: number) {
+  constructor(scene: Scene, store: Store, nodeCount: number, properties = {}) {
     const name = `site${scene.world.machines.length}-node`
     this.#scene = scene
     this.#store = store
-    this.#plans = plansOn(name, calmCluster(nodeCount, AUTHORIZER).nodes)
+    this.#plans = plansOn(name, calmCluster(nodeCount, { ...AUTHORIZER, ...properties }).nodes)
     this.#cluster = new Cluster(scene.world, { nodes: this.#plans, disk: {} })
     this.#user = new User(
       scene,
@@ -49,11 +56,48 @@ export class Site {
   async restore(pointId: string): Promise<void> {
     const { prng } = this.#user
     for (const node of this.#cluster.nodes) {
-      const options = { pointId, clusterId: this.#report?.clusterId }
+      const skipDamaged = this.#lost.length > 0 && (this.#report?.damagedPacks ?? true)
+      const options = { pointId, clusterId: this.#report?.clusterId, skipDamaged }
       if (prng.chance(0.2)) await this.#interrupt(node, options)
       else await this.#run(node, node.machine.process('restore'), options)
       if (prng.chance(0.3)) node.powerCut()
     }
+  }
+
+  /** Flips a bit in an extent of `log`. The restore must name its records, and lose no others. */
+  async checkDamaged(point: Point, { name, topic }: LogShadow): Promise<void> {
+    const { prng } = this.#user
+    const { start, extents } = present(point.logs.get(name), 'the point has the log')
+    const { pack, position, sizeBytes, offset, offsetEnd } = prng.pick(extents)
+    this.#objects = this.#store.history()
+    this.#objects.flip(`${CLUSTER_ID}/${PACKS}${pack}`, position + prng.int(0, sizeBytes - 1))
+    this.#lost.push({ log: name, offset, offsetEnd, noticedMs: 0 })
+    await this.restore(point.id)
+    const named = this.#report?.missing.map((it) => `${it.topic} ${it.offset}..${it.offsetEnd}`)
+    const lost = `${topic} ${Math.max(start, offset)}..${offsetEnd}`
+    if (named?.join() !== lost)
+      throw new Violation('skipped damage', `the restore names '${named?.join()}' for ${lost}`)
+    await this.check([point])
+    this.#scene.count('restores around damage')
+  }
+
+  /** The records of `log` have expired by their timestamps. They must stay for one period, and then go. */
+  async checkRetention(point: Point, log: LogShadow): Promise<void> {
+    const scene = this.#scene
+    const { start, end } = present(point.logs.get(log.name), 'the point has the log')
+    const beganMs = scene.wallMs
+    this.#objects = this.#store.history()
+    await this.restore(point.id)
+    await this.#start(point)
+    await this.#user.poller.retry('retention after a restore', async () => {
+      const found = await startOffset(this.#user, log)
+      const ageMs = scene.wallMs - beganMs
+      if (found > start && ageMs < EXPIRY_MS)
+        throw new Violation('early retention', `${log.name} starts at ${found} after ${ageMs} ms`)
+      return found === end
+    })
+    this.#cluster.kill()
+    scene.count('retentions after a restore')
   }
 
   /**
@@ -92,21 +136,27 @@ export class Site {
       points.find(({ id }) => id === this.#report?.point.id),
       'the restored point',
     )
-    this.#cluster.start()
-    const endMs = scene.world.nowMs + START_MS_MAX
-    while (!this.#cluster.isUp) {
-      const problem = nodes.find(({ isAlive }) => !isAlive)?.lastProblem?.message
-      if (problem !== undefined || scene.world.nowMs > endMs) {
-        throw new Violation('restored start', `point ${point.id}: ${problem ?? 'a node is not up'}`)
-      }
-      await this.#user.pause(20)
-    }
+    await this.#start(point)
     const { image } = present(nodes[0]?.running, 'the node is up').metadata
-    await checkRestored(this.#user, image, momentOf(scene, point, 'the restore'))
+    const gaps = [...point.gaps, ...this.#lost]
+    await checkRestored(this.#user, image, momentOf(scene, { ...point, gaps }, 'the restore'))
     this.#cluster.kill()
     scene.count(
       nodes.length === scene.cluster.nodes.length ? 'restores' : 'restores to another size',
     )
+  }
+
+  async #start(point: Point): Promise<void> {
+    const { world } = this.#scene
+    this.#cluster.start()
+    const endMs = world.nowMs + START_MS_MAX
+    while (!this.#cluster.isUp) {
+      const problem = this.#cluster.nodes.find(({ isAlive }) => !isAlive)?.lastProblem?.message
+      if (problem !== undefined || world.nowMs > endMs) {
+        throw new Violation('restored start', `point ${point.id}: ${problem ?? 'a node is not up'}`)
+      }
+      await this.#user.pause(20)
+    }
   }
 
   /** Cuts the power at one of the restore's writes. Runs it again if the node does not start. */
@@ -143,7 +193,8 @@ export class Site {
       this.#plans.find(({ id }) => id === node.id),
       'a node has a plan',
     )
-    const reader = await store.read(store.handleOf(process), process)
+    const objects = this.#objects?.handle(process.io.clock) ?? store.handleOf(process)
+    const reader = await store.read(objects, process)
     await restoreNode(process.io, reader, {
       ...options,
       onPlan: (report) => {
