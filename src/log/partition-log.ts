@@ -24,6 +24,7 @@ import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
 import type { CachedReadOptions } from './read/read-cache.ts'
 import { hasUnsavedEndGaps } from './damage/end-gaps.ts'
+import { recopyLog } from './damage/recopy.ts'
 import { repairDamage } from './damage/repair.ts'
 import type { FetchBatches } from './damage/replacement.ts'
 import type { RepairOutcome } from './damage/repair.ts'
@@ -469,6 +470,11 @@ export class PartitionLog {
    */
   repair(damage: LogDamage, fetch: FetchBatches): Promise<RepairOutcome> {
     return this.whenUnpaused((log) => this.#rescanProducersAfter(repairDamage(log, damage, fetch)))
+  }
+
+  /** Atomically replaces all records with another replica's. Nothing may be appended meanwhile. */
+  recopy(fetch: FetchBatches): Promise<void> {
+    return this.whenUnpaused((log) => this.#rescanProducersAfter(recopyLog(log, fetch)))
   }
 
   /** True if the last compaction of this log has failed. */

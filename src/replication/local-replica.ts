@@ -58,6 +58,8 @@ export class LocalReplica {
   readonly traffic: BrokerTopicMetrics
   /** The partition has other replicas, from which damage in this one can be repaired. */
   hasPeers = false
+  /** One in-sync replica is enough to commit, so the leader's log may be the only complete one. */
+  commitsOnOneReplica = false
   /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   throttled = UNTHROTTLED
   /**

@@ -26,6 +26,8 @@ import { CommitWatch } from './commit-watch.ts'
 import { awaitsNewLog, wasAddedBetween } from './added-replicas.ts'
 import { flushDependents } from './flush-dependents.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
+import type { Recopy } from './follower/follower.ts'
+import { recopyFromLeader } from './follower/recopy-driver.ts'
 import { checkPartition, checkRole } from './invariants.ts'
 import { AlterPartitionManager } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
@@ -574,6 +576,7 @@ export class Partitions {
     const { nodeId, clock, telemetry } = this.#options
     const { leader, leaderEpoch } = image
     partition.replica.hasPeers = image.replicas.length > 1
+    partition.replica.commitsOnOneReplica = policy.minInsyncReplicas < 2
     if (partition.replica.hasPeers) partition.logEndAtOpen = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
@@ -590,10 +593,13 @@ export class Partitions {
       // An unclean election means that the loss of the missing records was accepted.
       if (image.leaderRecovering) this.#clearLossMarker(partition.replica)
       const listeners = { onCaughtUp: this.#onCaughtUp, onDiskFull: this.#onDiskFull }
-      const options = { leaderId: leader, leaderEpoch, clock, telemetry, ...listeners }
+      const env = { clock, telemetry, recopy: this.#recopy }
+      const options = { leaderId: leader, leaderEpoch, ...env, ...listeners }
       partition.makeFollower(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }
+
+  readonly #recopy = (recopy: Recopy): Promise<boolean> => recopyFromLeader(this.#options, recopy)
 
   readonly #onCaughtUp = (replica: LocalReplica): void => {
     this.#clearLossMarker(replica)

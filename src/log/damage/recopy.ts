@@ -29,7 +29,7 @@ import type { CorruptRange } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 import { rollTo, segmentsBelow } from '../write/roll.ts'
 import { addEndGap, dropEndGaps, hasUnsavedEndGaps } from './end-gaps.ts'
-import { REPAIR_FETCH_BYTES } from './replacement.ts'
+import { REPAIR_FETCH_BYTES, withoutErasedRecords } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 
 /** The largest range that is repaired in place, because its replacement is buffered in memory. */
@@ -103,6 +103,18 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
     if (hasUnsavedEndGaps(log)) scheduleFullFlush(log)
     return sizeBytes
   })
+}
+
+/**
+ * {@link replaceLogFromReplica} for a follower that may have missed tombstones and markers. The copy
+ * may lack a transaction that is open here, so the producer state must be rebuilt afterwards.
+ */
+export async function recopyLog(log: LogState, fetch: FetchBatches): Promise<void> {
+  const { baseOffset } = log.segments[0] as Segment
+  await log.env.health.withErrorHandling(() =>
+    replaceLogFromReplica(log, withoutErasedRecords(fetch, baseOffset)),
+  )
+  log.producers.markMissing({ offset: log.offsets.logStart, offsetEnd: log.offsets.logEnd })
 }
 
 /**

@@ -18,7 +18,7 @@ import { LocalReplica } from '../local-replica.ts'
 
 const io = nodeIo({ telemetry: { level: 'error', write: (line) => console.error(line) } })
 /** The records of these tests have the timestamp 1. */
-const clock = { wallMs: () => 1 }
+const clock = { wallMs: () => 1, monotonicMs: () => 0 }
 const { telemetry } = io
 const cleanups: Array<() => Promise<void>> = []
 afterEach(async () => {
@@ -300,7 +300,12 @@ test.each([
     log.configure({ ...log.config, cleanupCompact: true })
     take(first, batches[0]?.buffer as Buffer)
     first.stop()
-    const options = { leaderId: 5, leaderEpoch: 4, clock: { wallMs: () => ageMs }, telemetry }
+    const options = {
+      leaderId: 5,
+      leaderEpoch: 4,
+      clock: { ...clock, wallMs: () => ageMs },
+      telemetry,
+    }
     const second = new Follower(new LocalReplica(log, topicId), options)
     const answer = async (records: Buffer): Promise<void> => {
       await second.pendingLogOperation

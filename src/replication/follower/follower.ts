@@ -3,7 +3,7 @@
  * watermark and log start, and truncates a diverging log. follower-rules.ts makes the decisions;
  * the fetcher sends the requests.
  */
-import { assert, readInt64 } from '../../base/index.ts'
+import { assert, readInt64, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 import { copyToQuarantineDir, isDiskFull, LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
@@ -45,11 +45,22 @@ export interface FetchedPartition {
  */
 export type FetcherAction = 'ok' | 'busy' | 'failed' | FetchErrorAction
 
+/** One attempt to replace a follower's records with its leader's. */
+export interface Recopy {
+  readonly replica: LocalReplica
+  readonly leaderId: number
+  readonly retryCount: number
+  /** Aborts when the role ends. */
+  readonly signal: AbortSignal
+}
+
 export interface FollowerOptions {
   readonly leaderId: number
   readonly leaderEpoch: number
-  readonly clock: Pick<Clock, 'wallMs'>
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>
   readonly telemetry: Telemetry
+  /** Resolves with true if it has succeeded. See recopy-driver.ts. */
+  readonly recopy?: (recopy: Recopy) => Promise<boolean>
   /** Called once, at the first response without records after reaching the high watermark. */
   readonly onCaughtUp?: (replica: LocalReplica) => void
   /** Called each time that a write fails because the disk is full. */
@@ -70,6 +81,8 @@ export interface FollowerListener {
 
 /** Byte position of the leader epoch in a batch header. */
 const LEADER_EPOCH_POSITION = 12
+const RECOPY_BACKOFF_MS_FIRST = 1_000
+const RECOPY_BACKOFF_MS_MAX = 60_000
 
 export class Follower {
   readonly replica: LocalReplica
@@ -93,6 +106,11 @@ export class Follower {
   #pendingLogOperation: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
   readonly #onDiskFull: FollowerOptions['onDiskFull']
+  readonly #recopy: FollowerOptions['recopy']
+  #recopying: AbortController | null = null
+  #recopyCount = 0
+  /** The backoff is no pause, because a paused follower cannot repair its leader's damage. */
+  #nextRecopyMs = -Infinity
   #isStopped = false
   #isFailed = false
   #loggedErrorCode = 0
@@ -110,6 +128,7 @@ export class Follower {
     this.flushKind = flushKindOf(replica)
     this.#clock = options.clock
     this.#telemetry = options.telemetry
+    this.#recopy = options.recopy
     this.#onCaughtUp = options.onCaughtUp
     this.#onDiskFull = options.onDiskFull
     this.#pauseUntil(this.#prepareLog())
@@ -154,6 +173,7 @@ export class Follower {
   /** Ends the role. Responses that arrive later are ignored. */
   stop(): void {
     this.#isStopped = true
+    this.#recopying?.abort()
     this.listener?.remove(this)
     this.replica.failWaiters('leadershipLost')
   }
@@ -305,7 +325,8 @@ export class Follower {
       if (this.#startsInsideFirstBatch(records)) {
         return this.#resetLogToFirstBatch(Buffer.from(records), highWatermark, logStartOffset)
       }
-      if (!isEmpty && this.#mayMissTombstone(records, highWatermark)) return this.#resetIfOld()
+      if (!isEmpty && this.#mayMissTombstone(records, highWatermark))
+        return this.#copyAgainIfOld(highWatermark)
       let result: FollowerAppendResult
       try {
         result = log.appendFollower(records, highWatermark, this.leaderEpoch)
@@ -340,10 +361,14 @@ export class Follower {
   }
 
   /**
-   * Empties the log, unless its newest record is so young that every later tombstone must still be
-   * there. Half of `delete.retention.ms` is the margin for the clocks of producers.
+   * Copies the log again, unless its newest record is so young that every later tombstone must still
+   * be there. Half of `delete.retention.ms` is the margin for the clocks of producers.
+   *
+   * This log ends below the high watermark, so `min.insync.replicas` others have all its records. If
+   * those are two or more, it is emptied, which needs no room for a second copy.
    */
-  #resetIfOld(): FetcherAction {
+  #copyAgainIfOld(highWatermark: number): FetcherAction {
+    if (this.#clock.monotonicMs() < this.#nextRecopyMs) return 'backOff'
     const { log, name } = this.replica
     const reset = async (): Promise<void> => {
       const newest = await log.offsetOfMaxTimestamp().catch((error: unknown) => {
@@ -353,12 +378,31 @@ export class Follower {
       const newestMs = newest?.timestampMs ?? -Infinity
       this.#tombstonesStayUntilMs = newestMs + log.config.deleteRetentionMs / 2
       if (this.#isStopped || this.#clock.wallMs() < this.#tombstonesStayUntilMs) return
+      if (this.replica.commitsOnOneReplica) return this.#replaceRecords(highWatermark)
       const { logStart } = log
       const message = `${name} is copied again from offset ${logStart}: its leader has compacted records that this replica lacks, and may have removed tombstones among them`
       await this.#truncate(message, logStart, () => log.truncateFully(logStart))
     }
     this.#pauseUntil(reset())
     return 'busy'
+  }
+
+  /** After a failure, the next response leads here again. */
+  async #replaceRecords(highWatermark: number): Promise<void> {
+    const { replica, leaderId } = this
+    const { signal } = (this.#recopying = new AbortController())
+    const retryCount = this.#recopyCount++
+    if ((await this.#recopy?.({ replica, leaderId, retryCount, signal })) !== true) {
+      const backoffMs = retryDelayMs(retryCount, RECOPY_BACKOFF_MS_MAX, RECOPY_BACKOFF_MS_FIRST)
+      this.#nextRecopyMs = this.#clock.monotonicMs() + backoffMs
+      return
+    }
+    // As in a first copy, all records now come from one leader.
+    this.#tombstonesStayUntilMs = Infinity
+    replica.highWatermarkAtLastCompactedFetch = Math.max(
+      replica.highWatermarkAtLastCompactedFetch,
+      highWatermark,
+    )
   }
 
   /**

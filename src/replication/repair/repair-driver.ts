@@ -198,7 +198,7 @@ export class RepairScheduler {
 /**
  * Returns the message of an RPC, network or log error. Any other error is a bug, and is rethrown.
  */
-function expectedErrorMessage(error: unknown): string {
+export function expectedErrorMessage(error: unknown): string {
   const isExpected =
     error instanceof RpcError || error instanceof NetworkError || error instanceof LogError
   if (!isExpected) throw error
