@@ -47,7 +47,12 @@ function watchVisits(): () => number[] {
   ]
   return () => {
     const visited = [...reads, ...looks].flatMap(({ mock }) => mock.contexts as Follower[])
-    return [...new Set(visited.map(({ replica }) => replica.index))]
+    // Test files share a process, so the spies may also see what an earlier one has left running.
+    const open = cluster.brokers.flatMap(({ partitions }) => [
+      ...(partitions?.openPartitions() ?? []),
+    ])
+    const own = visited.filter(({ replica }) => open.some((it) => it.replica === replica))
+    return [...new Set(own.map(({ replica }) => replica.index))]
   }
 }
 
