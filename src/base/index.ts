@@ -27,6 +27,7 @@ export {
   STATE_SUFFIX,
   stateTopicOfQueue,
   topicsOfQueue,
+  UNREGISTERED_CONTROLLER_TEXT,
 } from './job-queues.ts'
 export {
   classOf,

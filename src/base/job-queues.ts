@@ -49,3 +49,10 @@ export function queueOfTopic(topic: string, exists: (topic: string) => boolean):
   const queue = names.find((name) => topicsOfQueue(name).every(exists))
   return queue ?? queueOfDeadLetterTopic(topic, exists)
 }
+
+/**
+ * In the controller's refusal to raise a feature before a new cluster's last controller has started. A
+ * queue then waits. The code is INVALID_UPDATE_VERSION, as for lasting refusals, so only these words
+ * tell. Apache Kafka has them too.
+ */
+export const UNREGISTERED_CONTROLLER_TEXT = 'has not registered'

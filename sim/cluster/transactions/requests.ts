@@ -1,4 +1,5 @@
 /** What consumers and administrators ask about transactions. */
+import { UNREGISTERED_CONTROLLER_TEXT } from '../../../src/base/index.ts'
 import type { TopicPartition } from '../../../src/base/index.ts'
 import { AbortedFilter } from '../../../src/client/consumer/aborted-filter.ts'
 import { TRANSACTION_VERSION } from '../../../src/metadata/index.ts'
@@ -169,7 +170,7 @@ export async function upgradeToTv2(router: Router): Promise<void> {
       featureUpdates: [{ feature: TRANSACTION_VERSION, maxVersionLevel: 2 }],
     },
     pick: (answer) =>
-      answer.errorMessage?.includes('has not registered') === true ? undefined : answer,
+      answer.errorMessage?.includes(UNREGISTERED_CONTROLLER_TEXT) === true ? undefined : answer,
   })
   expectOneOf('UpdateFeatures', errorCode)
 }

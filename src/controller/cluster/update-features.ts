@@ -2,6 +2,7 @@
  * UpdateFeatures (FeatureControlManager in Apache Kafka; KIP-584, KIP-778): raises and lowers
  * finalized levels. All of them or none.
  */
+import { UNREGISTERED_CONTROLLER_TEXT } from '../../base/index.ts'
 import {
   KRAFT_VERSION,
   KRAFT_VERSION_1_SINCE,
@@ -188,5 +189,5 @@ function unsupportedBy(
     return `${found} It does not vote: upgrade it, or unregister it if it is gone.`
   }
   const silent = voterIds.find((id) => id !== nodeId && cluster.controllers.get(id) === undefined)
-  return silent === undefined ? null : `Controller ${silent} has not registered.`
+  return silent === undefined ? null : `Controller ${silent} ${UNREGISTERED_CONTROLLER_TEXT}.`
 }

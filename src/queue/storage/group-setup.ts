@@ -1,4 +1,5 @@
 /** The settings of a queue's share group, and the dead letters that brokers write for it. */
+import { UNREGISTERED_CONTROLLER_TEXT } from '../../base/index.ts'
 import {
   alterConfigs,
   describeConfigsAt,
@@ -126,8 +127,8 @@ export async function enableBrokerDeadLetters(
   const upgrade = () =>
     updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false).catch(
       (error: unknown) => {
-        // This refusal has no error code of its own.
-        const isEarly = error instanceof KafkaError && error.message.includes('has not registered')
+        const isEarly =
+          error instanceof KafkaError && error.message.includes(UNREGISTERED_CONTROLLER_TEXT)
         if (!isEarly || !waitsForVoters) throw error
         const detail = 'a controller of the quorum has not started yet'
         throw new KafkaError(errorCodes.BROKER_NOT_AVAILABLE, 'raise share.version to 2', detail)
