@@ -127,3 +127,30 @@ test('constants are found after many other results, with few passes over the sta
   const nested = take({ isPaid: false, status: late, account }) as Record<string, unknown>
   expect([nested['status'] === late, nested['account'] === account]).toEqual([true, false])
 })
+
+test.for([
+  [
+    "esbuild's minifier",
+    `const w=new WeakMap,a=(o,m,v)=>m.set(o,v),g=(o,m)=>m.get(o).valueOf();
+    new class{constructor(){this.list=[];a(this,w,7)}get cents(){return g(this,w)}}`,
+  ],
+  [
+    'TypeScript, for a private method',
+    `const _instances = new WeakSet()
+    new class {
+      constructor() { _instances.add(this); this.list = [] }
+      get cents() { return _instances.has(this) ? 7 : 0 }
+    }`,
+  ],
+] as const)('a result keeps the private members that %s has replaced', ([, source]) => {
+  expect((copyResult(runInNewContext(source)) as { cents: number }).cents).toBe(7)
+})
+
+test.for([
+  `class { list = []; /* this.#list */ link = 'help.#top' }`,
+  `class { list = []; plus(a) { return add(this, a) } minus(a) { return sub(this, a) } }`,
+  `class{constructor(){this.list=[]}a(e){return f(this,e)}b(e){return f(this,e)}}`,
+])('an instance of %s is copied', (source) => {
+  const instance = runInNewContext(`new ${source}`) as object
+  expect(sharesObject(copyResult(instance), instance)).toBe(false)
+})

@@ -85,6 +85,10 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
   "warns that JSON leaves out a match's properties": stores("property 'index'", () =>
     /a/.exec('a'),
   ),
+  "warns that JSON leaves out an array's property that is undefined": stores(
+    "property 'groups'",
+    () => /a/d.exec('a')?.indices,
+  ),
   'refuses a snapshot in JSON of an array that is used as a table': refuses("property 'ada'", () =>
     Object.assign([], { ada: 5 }),
   ),

@@ -1,9 +1,13 @@
 /** Copies an instance of a program's class, if a copy of its properties works as the original does. */
 import { isOfClass, isRootPrototype } from '../../base/index.ts'
 import { nodeUtil } from '../node-util.ts'
+import { tokensOf } from '../source-tokens.ts'
 
-/** The use of a private field, or of the WeakMap by which a compiler replaces one. */
-const PRIVATE_FIELD = /\.#|(\.set|private\w*)\(\s*this\s*,/i
+/** The use of a private member, or of the WeakMap or WeakSet by which a compiler replaces one. */
+const PRIVATE_FIELD = /\.#|(\.set|private\w*)\(this,|[{;,][\w$]+\.add\(this\)/i
+/** A minifier renames the compiler's helpers: one adds `this` to a WeakMap, and another looks it up. */
+const MINIFIED_FIELD =
+  /[^\w$]([\w$]{1,3})\(this,([\w$]{1,3})[,)](?=[^]*[^\w$](?!\1\()[\w$]{1,3}\(this,\2[,)])/
 
 const verdicts = new WeakMap<object, boolean>()
 
@@ -24,7 +28,8 @@ function hidesNothing(prototype: object | null): boolean {
   if (source.includes('[native code]')) return constructor.name.endsWith('Error')
   // The runtime writes some of its classes in JavaScript, and hides their data in its own ways.
   if (Reflect.get(globalThis, constructor.name) === constructor) return false
-  return !PRIVATE_FIELD.test(source) && hidesNothing(Reflect.getPrototypeOf(prototype))
+  if (PRIVATE_FIELD.test(tokensOf(source).join('')) || MINIFIED_FIELD.test(source)) return false
+  return hidesNothing(Reflect.getPrototypeOf(prototype))
 }
 
 /** Its own values, also those that are not enumerable, such as an error's `cause`. It calls no getter. */

@@ -69,9 +69,8 @@ export function leftOutOf(value: object): Array<string | symbol> {
  */
 export function isEntry(value: object, key: string | symbol): boolean {
   const isMatch = Object.hasOwn(value, 'index') && Object.hasOwn(value, 'input')
-  return (
-    typeof key === 'string' && Object.prototype.propertyIsEnumerable.call(value, key) && !isMatch
-  )
+  if (isMatch || typeof key === 'symbol' || Reflect.get(value, key) === undefined) return false
+  return Object.prototype.propertyIsEnumerable.call(value, key)
 }
 
 // It is several times faster than a property descriptor.
