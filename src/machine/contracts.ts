@@ -105,7 +105,7 @@ export interface MachineVersion<
   /**
    * For snapshots. Default: JSON, as for changes. It also rejects a state with two references to
    * the same object. Copies are decoded too, so your own `decode` must only return the state, and
-   * needs a `version`. A snapshot that would lose a getter or a class is refused.
+   * needs a `version`. A snapshot that would lose a field or a class is refused.
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
 }

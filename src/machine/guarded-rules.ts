@@ -56,7 +56,8 @@ export class GuardedRules extends Rules {
       ? this.#encodeJson(state, isChecked)
       : this.#encodeCustom(state, isChecked)
     if (!isChecked || !loss?.isRefused) return { parts, leftOut: loss?.what ?? null }
-    throw this.error('INVALID', ENCODE_STATE, `the format does not keep ${loss.what}`)
+    const advice = this.mayHoldInstances ? '. If that is a cache, keep it in a private field' : ''
+    throw this.error('INVALID', ENCODE_STATE, `the format does not keep ${loss.what}${advice}`)
   }
 
   /**

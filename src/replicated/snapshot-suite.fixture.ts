@@ -14,6 +14,18 @@ const ownJson = (replacer = (_key: string, value: unknown) => value) => ({
 })
 const WITHOUT_CACHE = ownJson((key, value) => (key === 'cache' ? undefined : value))
 
+const REVERSING = {
+  stateFormat: { encode: (state: object) => serialize(reversed(state)), decode: deserialize },
+}
+
+function reversed(value: unknown): unknown {
+  if (Array.isArray(value)) return value.toReversed()
+  if (value instanceof Set) return new Set([...value].toReversed())
+  if (value instanceof Map)
+    return new Map([...value].toReversed().map(([key, it]) => [key, reversed(it)]))
+  return Object.fromEntries(Object.entries(value as Table).map(([key, it]) => [key, reversed(it)]))
+}
+
 class Queue extends Array {}
 
 class Cart {
@@ -92,10 +104,47 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
   'refuses a snapshot in JSON of an array that is used as a table': refuses("property 'ada'", () =>
     Object.assign([], { ada: 5 }),
   ),
-  'warns that its own format leaves out a cache': stores(
+  'refuses a snapshot that leaves out a field': refuses(
     'Map',
-    () => ({ cache: new Map([[1, new Cart()]]) }),
+    () => ({ cache: new Map([[1, 2]]) }),
     WITHOUT_CACHE,
+  ),
+  'refuses a snapshot that resets a field of a row': refuses(
+    'number value',
+    () => [{ cents: 5 }, { cents: 7 }],
+    ownJson((key, value) => (key === 'cents' ? 0 : value)),
+  ),
+  "refuses a snapshot that leaves out an array's named entry": refuses(
+    'number value',
+    () => Object.assign([], { ada: 5 }),
+    ownJson(),
+  ),
+  'refuses a snapshot that empties a list': refuses(
+    'Array',
+    () => [1],
+    ownJson((key, value) => (key === 'value' ? [] : value)),
+  ),
+  'refuses a snapshot that leaves out a second reference': refuses(
+    'second reference to an object',
+    () => {
+      const ann = {}
+      return { ann, cache: ann }
+    },
+    WITHOUT_CACHE,
+  ),
+  'warns that its own format leaves out a hidden cache': stores(
+    'Map',
+    () => Object.defineProperty({}, 'cache', { value: new Map([[1, new Cart()]]) }),
+    ownJson(),
+  ),
+  'warns that its own format rebuilds an index in another order': stores(
+    'order',
+    () =>
+      new Map<string, unknown>([
+        ['b', ['y', 'x']],
+        ['a', new Set([{ id: 1 }, { name: 'z' }])],
+      ]),
+    REVERSING,
   ),
   'warns that node:v8 adds a prototype': stores(
     'object without a prototype',
@@ -113,9 +162,9 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
     V8,
   ),
   'refuses a snapshot in node:v8 that loses a getter': refuses('getter', withGetter, V8),
-  'refuses a snapshot that loses a Date, also after a cache': refuses(
+  'refuses a snapshot that loses a Date, also after a harmless loss': refuses(
     'Date',
-    () => ({ cache: {}, at: new Date(1) }),
+    () => ({ cache: null, at: new Date(1) }),
     WITHOUT_CACHE,
   ),
   'refuses a snapshot that loses Infinity': refuses('number value', () => Infinity, ownJson()),
@@ -152,6 +201,25 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
     const plain = { ...previous, initial: () => ({ total: 1 }) }
     await run(place, plain, 1)
     expect(await run(place, { ...plain, version: 2, previous })).toEqual({ total: 1 })
+  },
+
+  async 'keeps a field that its format forgets, until a new version stores it'(place) {
+    const previous = {
+      version: 1,
+      initial: () => ({ paid: 0, refunded: 0 }),
+      apply: (state: { refunded: number }, cents: number) => (state.refunded += cents),
+      stateFormat: {
+        encode: ({ paid }: { paid: number }) => String(paid),
+        decode: (bytes: Buffer) => ({ paid: Number(bytes), refunded: 0 }),
+      },
+    }
+    const machine = await place.open(previous)
+    await machine.commit(5)
+    await expectRefusal(machine.snapshot(), 'INVALID', /at refunded.*private field.*new version/)
+    await machine.close()
+    const next = { ...previous, ...V8, version: 2 }
+    await run(place, { ...next, previous }, 2, 'snapshot')
+    expect(await run(place, next)).toEqual({ paid: 0, refunded: 7 })
   },
 
   async 'refuses its own decode until it names a version'(place) {

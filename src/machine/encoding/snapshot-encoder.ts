@@ -114,7 +114,8 @@ export class SnapshotEncoder {
     try {
       return yield* rules.encodeInSteps(state, true)
     } catch (error) {
-      const step = 'Leave this version as it is, and mend the state in the migrate of a new version'
+      const format = rules.mayHoldInstances ? ' or the stateFormat' : ''
+      const step = `Leave this version as it is, and mend the state in the migrate${format} of a new version`
       throw definition.builtIn ? error : withStep(error, step)
     }
   }
