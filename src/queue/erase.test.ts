@@ -1,5 +1,5 @@
 /** The simulator's profile `queue` also calls `erase` under faults. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import { filesWith, MARK } from '../../test/harness/traces.ts'
 import { ReplicatedMachine } from '../replicated/index.ts'
@@ -8,6 +8,7 @@ import type { Queue } from './api.ts'
 import { FinalError } from './errors.ts'
 import { failureOf, inWorld, lettersOf } from './queue-world.fixture.ts'
 import type { QueueWorld } from './queue-world.fixture.ts'
+import { JobStore } from './storage/job-store.ts'
 
 const DELAY_MS = 100_000
 const KEPT = ['delayed 1', 'delayed 2', 'waiting 1', 'waiting 2']
@@ -151,5 +152,53 @@ test(
     do await addCancelled(String(++count), 'later')
     while (!(await Promise.race([erasing, world.sleep(100)])))
     expect(traces(world)).toEqual([])
+  }),
+)
+
+/** Starts an erasure, and resolves when that has acquired the job 'held'. Its copy waits for `release`. */
+async function holdCopy(world: QueueWorld) {
+  const [queue, eraser] = [await world.open<string>('q'), await world.open<string>('q')]
+  await queue.cancel(await queue.add(MARK))
+  const id = await queue.add('held')
+  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const requeue = Reflect.get(JobStore.prototype, 'requeue')
+  const spy = vi.spyOn(JobStore.prototype, 'requeue').mockImplementation(async function (
+    this: JobStore,
+    ...given
+  ) {
+    if (given[0].id === id) await (reached.resolve(), released.promise)
+    return requeue.apply(this, given)
+  })
+  onTestFinished(() => spy.mockRestore())
+  const erasing = eraser.erase({ waitMs: 300_000 })
+  await reached.promise
+  return { queue, id, erasing, release: released.resolve }
+}
+
+test(
+  'cancel finds a job with a generated id that an erasure is copying',
+  inWorld(async (world) => {
+    const { queue, id, erasing, release } = await holdCopy(world)
+    const cancelling = queue.cancel(id)
+    await world.sleep(5_000)
+    release()
+    expect(await cancelling).toBe(true)
+    await erasing
+    const runs: string[] = []
+    queue.work(({ value }) => void runs.push(value))
+    await queue.add('last')
+    await queue.idle()
+    expect([runs, await queue.cancel(id)]).toEqual([['last'], false])
+  }),
+)
+
+test(
+  'cancel rejects, and does not say false, if an erasure holds the job for long',
+  inWorld(async (world) => {
+    const { queue, id, erasing, release } = await holdCopy(world)
+    expect(await failureOf(queue.cancel(id))).toMatchObject({ code: 'UNAVAILABLE' })
+    release()
+    await erasing
+    expect(await queue.cancel(id)).toBe(true)
   }),
 )

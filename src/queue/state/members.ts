@@ -6,6 +6,8 @@ import type { QueueLayout } from '../storage/layout.ts'
 
 /** Begins the member id of a worker. Other programs rely on it to obey the marks of `cancelAll`. */
 export const MEMBER_ID_PREFIX = 'hwq2-all-'
+/** The same for the worker of an erasure. The jobs that it has acquired still wait. */
+export const ERASER_ID_PREFIX = `${MEMBER_ID_PREFIX}erase`
 
 /** How often a worker reads the shared state, or checks whether that has been created. */
 export const REFRESH_INTERVAL_MS = 5_000

@@ -10,7 +10,7 @@ import { findLeaderships, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { MEMBER_ID_PREFIX } from '../state/members.ts'
+import { ERASER_ID_PREFIX, MEMBER_ID_PREFIX } from '../state/members.ts'
 import type { CopiedRanges } from './copied-ranges.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
@@ -66,7 +66,7 @@ export class Subscription {
     const options = {
       groupId: layout.name,
       topics: [topic],
-      memberIdPrefix: MEMBER_ID_PREFIX,
+      memberIdPrefix: callbacks.copies ? ERASER_ID_PREFIX : MEMBER_ID_PREFIX,
       heartbeatIntervalMsMin,
       warn: () => {},
     }
