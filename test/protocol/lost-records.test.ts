@@ -347,6 +347,53 @@ describe('while a leader does not answer', () => {
       expect(await committed(queue, 'g')).toBe('4/-1')
     }, LAYOUT))
 
+  it.each([
+    ['the first commit of a group', 0, -1, false],
+    ['the first commit with an epoch', 0, 0, false],
+    ['the first commit of a member', 0, -1, true],
+    ['a later commit without a member', 3, -1, false],
+  ])('%s hides no record after a cut', (_name, before, epoch, isMember) =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      if (before > 0) await commit(queue, 'g', before)
+      const member = isMember ? await join(queue, 'classic') : null
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      questions.mockResolvedValue(null)
+      await (member?.commit(10, epoch) ?? commit(queue, 'g', 10, epoch))
+      questions.mockRestore()
+      await loseTail(queue)
+      await queue.produce(20)
+      expect(await committed(queue, 'g')).toBe('4/-1')
+    }, LAYOUT),
+  )
+
+  it('the start of a queue that is reset hides no record after a cut', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      questions.mockResolvedValue(null)
+      await queue.resetTo(10)
+      questions.mockRestore()
+      await loseTail(queue)
+      await queue.produce(20)
+      expect(await startOf(queue, GROUP)).toBe(4)
+    }, LAYOUT))
+
+  it.each([-1, 0])('a first commit with the epoch %i stays if nothing is lost', (epoch) =>
+    Queue.play(async (queue) => {
+      await queue.produce(4)
+      await stop(queue, 2)
+      await restart(queue, 2)
+      await queue.produce(6)
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      questions.mockResolvedValue(null)
+      await commit(queue, 'g', 10, epoch)
+      questions.mockRestore()
+      await stop(queue, 3)
+      expect(await committed(queue, 'g')).toBe(`10/${epoch}`)
+    }, LAYOUT),
+  )
+
   it('only the first of several commits waits for it', () =>
     Queue.play(async (queue) => {
       await queue.produce(4)
