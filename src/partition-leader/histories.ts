@@ -51,14 +51,19 @@ export class PartitionHistories implements Histories {
     return this.#find(id)?.image.leaderEpoch ?? NO_HISTORY
   }
 
-  /** A replica on this node spares the question, if it knows that the records are committed. */
+  /**
+   * A replica on this node spares the question, if it knows that the records are committed. If it
+   * only has them, it answers for a silent leader.
+   */
   vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null> {
     if (offset <= 0 || this.#find(id) === undefined) return NO_HISTORY
     const replica = this.#node.partitions.getIfOpen(id.topicId, id.partition)
     if (replica?.isUsable && offset <= replica.highWatermark) return replica.leaderEpoch
-    if (this.isSilent(id)) return null
+    // An in-sync follower has each committed record before it hears of the commit.
+    const ownEpoch = replica?.isUsable && offset <= replica.log.logEnd ? replica.leaderEpoch : null
+    if (this.isSilent(id)) return ownEpoch
     return this.#ask(id, null, 0).then((told) => {
-      if (told === null) return null
+      if (told === null) return ownEpoch
       return offset <= told.end ? told.epoch : NO_HISTORY
     })
   }

@@ -5,6 +5,7 @@
  */
 import { describe, expect, it, vi } from 'vitest'
 import { deleteRecords } from '../../src/client/admin/index.ts'
+import { PartitionHistories } from '../../src/partition-leader/histories.ts'
 import { PeerCalls } from '../../src/partition-leader/peer-calls.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import { ManualProducer } from '../harness/transactions.ts'
@@ -348,36 +349,38 @@ describe('while a leader does not answer', () => {
     }, LAYOUT))
 
   it.each([
-    ['the first commit of a group', 0, -1, false],
-    ['the first commit with an epoch', 0, 0, false],
-    ['the first commit of a member', 0, -1, true],
-    ['a later commit without a member', 3, -1, false],
-  ])('%s hides no record after a cut', (_name, before, epoch, isMember) =>
+    ['with an epoch hides no record after a cut', 10, 0, '4/-1'],
+    ['beyond the end, without an epoch, stays', 15, -1, '15/-1'],
+  ])('a first commit %s', (_name, offset, epoch, fetched) =>
     Queue.play(async (queue) => {
       await leaveBehind(queue)
-      if (before > 0) await commit(queue, 'g', before)
-      const member = isMember ? await join(queue, 'classic') : null
       using questions = vi.spyOn(PeerCalls.prototype, 'ask')
       questions.mockResolvedValue(null)
-      await (member?.commit(10, epoch) ?? commit(queue, 'g', 10, epoch))
+      await commit(queue, 'g', offset, epoch)
       questions.mockRestore()
       await loseTail(queue)
       await queue.produce(20)
-      expect(await committed(queue, 'g')).toBe('4/-1')
+      expect(await committed(queue, 'g')).toBe(fetched)
     }, LAYOUT),
   )
 
-  it('the start of a queue that is reset hides no record after a cut', () =>
-    Queue.play(async (queue) => {
-      await leaveBehind(queue)
-      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
-      questions.mockResolvedValue(null)
-      await queue.resetTo(10)
-      questions.mockRestore()
-      await loseTail(queue)
-      await queue.produce(20)
-      expect(await startOf(queue, GROUP)).toBe(4)
-    }, LAYOUT))
+  it("the coordinator's replica answers for it, also before it has heard of the commit", () =>
+    Queue.play(
+      async (queue) => {
+        await queue.produce(10)
+        const { partitions } = queue.node(1).running.parts.membership
+        using mark = vi.spyOn(partitions.getIfOpen(queue.topic().id, 0), 'highWatermark', 'get')
+        using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+        mark.mockReturnValue(4)
+        questions.mockResolvedValue(null)
+        using epochs = vi.spyOn(PartitionHistories.prototype, 'vouchFor')
+        // The first waits for the leader, and the others do not ask.
+        for (const offset of [9, 10, 15]) await commit(queue, 'g', offset)
+        const told = await Promise.all(epochs.mock.results.map(({ value }) => value))
+        expect(told).toEqual([0, 0, null])
+      },
+      { ...LAYOUT, jobs: [[2, 3, 1]] },
+    ))
 
   it.each([-1, 0])('a first commit with the epoch %i stays if nothing is lost', (epoch) =>
     Queue.play(async (queue) => {

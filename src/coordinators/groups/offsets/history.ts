@@ -130,14 +130,16 @@ export function historyEpochOf(
   if (before !== undefined && isOfSameHistory(position, vouched, hasRead, before))
     return epochBefore
   if (vouched.isReached === true) return vouched.epoch
+  if (!hasRead) return NO_HISTORY
   if (vouched.isReached === null) {
     // A leader is often silent just before its partition loses records, and just after.
-    if (epochBefore === NO_HISTORY) return Math.max(position.leaderEpoch, vouched.epoch)
+    // Only a client that has read the record before its offset knows an epoch.
+    if (epochBefore === NO_HISTORY)
+      return position.leaderEpoch < 0 ? NO_HISTORY : Math.max(position.leaderEpoch, vouched.epoch)
     const claimed =
       position.leaderEpoch < 0 ? Infinity : Math.max(position.leaderEpoch, epochBefore)
     return Math.min(claimed, vouched.epoch)
   }
-  if (!hasRead) return NO_HISTORY
   // The client has read what the log lacks. Only a change of the leader epoch can explain that.
   const readIn = epochBefore === NO_HISTORY ? position.leaderEpoch : epochBefore
   return readIn < vouched.epoch ? Math.max(readIn, NO_HISTORY) : NO_HISTORY
