@@ -4,6 +4,7 @@
  * @module-tag ci
  */
 import { describe, expect, it, vi } from 'vitest'
+import { present } from '../../src/base/index.ts'
 import { deleteRecords } from '../../src/client/admin/index.ts'
 import { PartitionHistories } from '../../src/partition-leader/histories.ts'
 import { PeerCalls } from '../../src/partition-leader/peer-calls.ts'
@@ -369,7 +370,8 @@ describe('while a leader does not answer', () => {
       async (queue) => {
         await queue.produce(10)
         const { partitions } = queue.node(1).running.parts.membership
-        using mark = vi.spyOn(partitions.getIfOpen(queue.topic().id, 0), 'highWatermark', 'get')
+        const replica = present(partitions?.getIfOpen(queue.topic().id, 0), 'node 1 has a replica')
+        using mark = vi.spyOn(replica, 'highWatermark', 'get')
         using questions = vi.spyOn(PeerCalls.prototype, 'ask')
         mark.mockReturnValue(4)
         questions.mockResolvedValue(null)
