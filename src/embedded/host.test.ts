@@ -1,4 +1,8 @@
-/** What a host does to an open log: it changes its directory, removes the lock, or runs out of descriptors. */
+/**
+ * What a host does to an open log: it changes its directory, removes the lock, or runs out of descriptors.
+ *
+ * @module-tag ci
+ */
 import { execFileSync } from 'node:child_process'
 import {
   mkdirSync,

@@ -1,4 +1,8 @@
-/** Commits that share a batch, and truncations between them, on a simulated disk. */
+/**
+ * Commits that share a batch, and truncations between them, on a simulated disk.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { seeds } from '../../test/harness/depth.ts'
 import { nextTurn, sleep } from '../io/index.ts'

@@ -1,4 +1,8 @@
-/** The simulator's profile `queue` also calls `cancelAll` under faults. */
+/**
+ * The simulator's profile `queue` also calls `cancelAll` under faults.
+ *
+ * @module-tag ci
+ */
 import { afterEach, expect, test, vi } from 'vitest'
 import { filesWith, MARK } from '../../test/harness/traces.ts'
 import { createTopic } from '../client/admin/index.ts'

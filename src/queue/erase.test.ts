@@ -1,4 +1,8 @@
-/** The simulator's profile `queue` also calls `erase` under faults. */
+/**
+ * The simulator's profile `queue` also calls `erase` under faults.
+ *
+ * @module-tag ci
+ */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import { filesWith, MARK } from '../../test/harness/traces.ts'

@@ -1,4 +1,8 @@
-/** Another producer's job can fit `max.message.bytes`, although a copy with our headers does not. */
+/**
+ * Another producer's job can fit `max.message.bytes`, although a copy with our headers does not.
+ *
+ * @module-tag ci
+ */
 import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { alterConfigs } from '../client/admin/index.ts'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { afterEach, expect, test, vi } from 'vitest'
 import { failureOf, inWorld, listOf, openAsManager } from './queue-world.fixture.ts'
 import { COMMAND_FORMAT } from './state/stored.ts'

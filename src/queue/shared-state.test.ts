@@ -1,4 +1,8 @@
-/** Own ids, cancelling, pausing, schedules and dead letters, with several programs that may crash. */
+/**
+ * Own ids, cancelling, pausing, schedules and dead letters, with several programs that may crash.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, it, vi } from 'vitest'
 import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { alterReassignments, findGroup, listGroups, visibleTopics } from '../client/admin/index.ts'

@@ -1,4 +1,8 @@
-/** Rules that were edited without a new version, beside instances that have the right ones. */
+/**
+ * Rules that were edited without a new version, beside instances that have the right ones.
+ *
+ * @module-tag ci
+ */
 import { expect, test, vi } from 'vitest'
 import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'

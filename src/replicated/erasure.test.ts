@@ -1,4 +1,8 @@
-/** `erase` of both logs and both state machines. The simulator's profiles call it under faults. */
+/**
+ * `erase` of both logs and both state machines. The simulator's profiles call it under faults.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import { filesWith, MARK } from '../../test/harness/traces.ts'

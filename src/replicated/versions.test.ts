@@ -1,4 +1,8 @@
-/** Versions of both state machines on the simulated world: the shared suite, races and crashes. */
+/**
+ * Versions of both state machines on the simulated world: the shared suite, races and crashes.
+ *
+ * @module-tag ci
+ */
 import { openAsCommand } from '../embedded/embedded-logs.fixture.ts'
 import { describe, expect, test } from 'vitest'
 import { checkStateMachine, openLog, openStateMachine } from '../embedded/index.ts'

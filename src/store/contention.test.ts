@@ -1,4 +1,8 @@
-/** Busy instances of a replicated store take turns, also with one that knows nothing of those that wait. */
+/**
+ * Busy instances of a replicated store take turns, also with one that knows nothing of those that wait.
+ *
+ * @module-tag ci
+ */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ReplicatedMachine } from '../replicated/index.ts'
 import { Appender } from './appender.ts'

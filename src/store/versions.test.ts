@@ -1,4 +1,8 @@
-/** How a store of version 1 is migrated, and what version 2 promises with and without conditional appends. */
+/**
+ * How a store of version 1 is migrated, and what version 2 promises with and without conditional appends.
+ *
+ * @module-tag ci
+ */
 import { afterEach, expect, test, vi } from 'vitest'
 import { LogError, openStore } from '../embedded/index.ts'
 import { versionOf } from '../machine/index.ts'

@@ -1,4 +1,8 @@
-/** `highwater queue`, and what `group` and `doctor` say about a job queue. */
+/**
+ * `highwater queue`, and what `group` and `doctor` say about a job queue.
+ *
+ * @module-tag ci
+ */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
 import {

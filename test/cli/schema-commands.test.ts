@@ -1,4 +1,8 @@
-/** `highwater schema` with the built-in registry, which it finds by itself, and with those of others. */
+/**
+ * `highwater schema` with the built-in registry, which it finds by itself, and with those of others.
+ *
+ * @module-tag ci
+ */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { highwater } from '../harness/cli.ts'
 import { freePorts } from '../harness/processes.ts'

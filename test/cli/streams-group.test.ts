@@ -1,4 +1,8 @@
-/** `highwater group`, the metrics and `highwater/testing` on a streams group. */
+/**
+ * `highwater group`, the metrics and `highwater/testing` on a streams group.
+ *
+ * @module-tag ci
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

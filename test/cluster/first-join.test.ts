@@ -1,4 +1,8 @@
-/** The short form of `test/soak/first-join.ts`. */
+/**
+ * The short form of `test/soak/first-join.ts`.
+ *
+ * @module-tag ci
+ */
 import { describe, test } from 'vitest'
 import { firstJoinOnCluster, firstJoinOnNode } from '../soak/first-join.ts'
 

@@ -1,4 +1,8 @@
-/** The console's routes for job queues, on a simulated node and with the rights of its users. */
+/**
+ * The console's routes for job queues, on a simulated node and with the rights of its users.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import type { Queue } from '../../src/queue/api.ts'
 import { FinalError } from '../../src/queue/index.ts'

@@ -1,4 +1,8 @@
-/** The log and `/api/events` name who has changed what, and the topics that cannot be created. */
+/**
+ * The log and `/api/events` name who has changed what, and the topics that cannot be created.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { present, ZERO_UUID } from '../../src/base/index.ts'
 import type { NodeEvent } from '../../src/http/index.ts'

@@ -1,4 +1,8 @@
-/** Opening a queue: TLS and logins, rights, settings that could lose jobs, and bad input. */
+/**
+ * Opening a queue: TLS and logins, rights, settings that could lose jobs, and bad input.
+ *
+ * @module-tag ci
+ */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { alterConfigs, createTopic } from '../../src/client/admin/index.ts'
 import { setPassword } from '../../src/client/security/index.ts'

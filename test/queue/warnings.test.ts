@@ -1,4 +1,8 @@
-/** What a queue tells its program and its operator, and when it stays silent. */
+/**
+ * What a queue tells its program and its operator, and when it stays silent.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createTopic, deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
 import { patternTypes } from '../../src/metadata/index.ts'

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { present } from '../../src/base/index.ts'
 import { projectRoot, temporaryFolder } from '../harness/processes.ts'
 import { callHere } from '../harness/cli.ts'
+import { sample } from '../harness/depth.ts'
 import { listReleases, readSamples, unpack } from './files.ts'
 import { OPENED_MS, setClock } from './release.ts'
 import { STORIES } from './stories/index.ts'
@@ -31,7 +32,7 @@ const released = Object.entries(STORIES).filter(([, { since }]) =>
 describe.each(released)('%s', (title, story) => {
   const releases = listReleases().filter(({ format }) => format >= story.since)
 
-  test.concurrent.for(releases)(
+  test.concurrent.for(sample(releases, 2, Infinity))(
     'of $name gives the answers that it gave then',
     async ({ name, format }) => {
       const { files, answers } = readSamples(name)

@@ -1,4 +1,8 @@
-/** An embedded log's ways back from a full disk: on a simulated one, and on a real ext4. */
+/**
+ * An embedded log's ways back from a full disk: on a simulated one, and on a real ext4.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
 import { World } from '../../sim/index.ts'

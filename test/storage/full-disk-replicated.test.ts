@@ -1,4 +1,8 @@
-/** A replicated state machine's ways back from full nodes, in the simulated world. */
+/**
+ * A replicated state machine's ways back from full nodes, in the simulated world.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { alterConfigs } from '../../src/client/admin/index.ts'
 import { planLogTrim } from '../../src/machine/description/index.ts'

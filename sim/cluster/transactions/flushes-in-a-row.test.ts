@@ -1,4 +1,8 @@
-/** How many flushes a call waits for, one after the other. Each takes so long that nothing else counts. */
+/**
+ * How many flushes a call waits for, one after the other. Each takes so long that nothing else counts.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import * as kafka from '../../../src/protocol/index.ts'
 import { buildBatch } from '../../../src/records/index.ts'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { describe, expect, it } from 'vitest'
 import type { Point } from '../point.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'

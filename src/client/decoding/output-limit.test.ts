@@ -1,4 +1,8 @@
-/** No decoder of records makes much text of few bytes. test/fuzz/decoders bounds those of requests and files. */
+/**
+ * No decoder of records makes much text of few bytes. test/fuzz/decoders bounds those of requests and files.
+ *
+ * @module-tag ci
+ */
 import { expect, it } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'

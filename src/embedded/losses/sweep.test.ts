@@ -1,4 +1,8 @@
-/** Harms each file of a log in each way. The outcome must be all commits, or a named loss. */
+/**
+ * Harms each file of a log in each way. The outcome must be all commits, or a named loss.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { byDepth, sample, seeds } from '../../../test/harness/depth.ts'
 import type { Prng } from '../../base/index.ts'

@@ -1,4 +1,8 @@
-/** The space that an embedded store takes, its way back from a full disk, and power cuts on the way. */
+/**
+ * The space that an embedded store takes, its way back from a full disk, and power cuts on the way.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { sample } from '../../../test/harness/depth.ts'
 import { sleep } from '../../io/index.ts'

@@ -1,4 +1,8 @@
-/** Commits wait behind all that an fsync writes, so a large journal keeps its background fsyncs small. */
+/**
+ * Commits wait behind all that an fsync writes, so a large journal keeps its background fsyncs small.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'

@@ -1,4 +1,8 @@
-/** What read_committed costs, and what it answers after damage and compaction. */
+/**
+ * What read_committed costs, and what it answers after damage and compaction.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { consume } from '../../../sim/compaction/history.ts'
 import {

@@ -1,4 +1,8 @@
-/** The segments are the truth: with any index removed, emptied or older, all answers stay the same. */
+/**
+ * The segments are the truth: with any index removed, emptied or older, all answers stay the same.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { consume } from '../../../sim/compaction/history.ts'
 import { LOG_DIR } from '../../../sim/compaction/replica.ts'

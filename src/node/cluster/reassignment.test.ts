@@ -1,4 +1,8 @@
-/** What was on disk stays on disk when all nodes lose power around a change of replicas. */
+/**
+ * What was on disk stays on disk when all nodes lose power around a change of replicas.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { present } from '../../base/index.ts'
 import {

@@ -1,4 +1,8 @@
-/** The copies that whole nodes keep when they have only the keys that Apache Kafka requires. */
+/**
+ * The copies that whole nodes keep when they have only the keys that Apache Kafka requires.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { brokerSettings, createTopic, describeTopicConfigs } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'

@@ -1,4 +1,8 @@
-/** A replica that a reassignment adds never goes on from the folder of an earlier assignment. */
+/**
+ * A replica that a reassignment adds never goes on from the folder of an earlier assignment.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { present } from '../../base/index.ts'
 import {

@@ -1,6 +1,8 @@
 /**
  * Followers of a compacted topic that may have missed a tombstone, and copy its log again. The
  * records have old timestamps, so a short restart is enough.
+ *
+ * @module-tag ci
  */
 import { expect, test } from 'vitest'
 import { present } from '../../base/index.ts'

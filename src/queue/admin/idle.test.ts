@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, test } from 'vitest'
 import { inWorld } from '../queue-world.fixture.ts'
 import type { QueueWorld } from '../queue-world.fixture.ts'

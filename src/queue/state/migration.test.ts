@@ -1,4 +1,8 @@
-/** `test/samples` has a real queue of version 1, and the simulator migrates some under faults. */
+/**
+ * `test/samples` has a real queue of version 1, and the simulator migrates some under faults.
+ *
+ * @module-tag ci
+ */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { ask, grant } from '../../../test/harness/rights/requests.ts'
 import { patternTypes } from '../../metadata/index.ts'

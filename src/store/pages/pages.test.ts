@@ -1,4 +1,8 @@
-/** A store's rows and ids in pages, beside a plain Map and a snapshot that `JSON.stringify` writes. */
+/**
+ * A store's rows and ids in pages, beside a plain Map and a snapshot that `JSON.stringify` writes.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { X509Certificate } from 'node:crypto'
 import { renameSync, rmSync, symlinkSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { Ajv } from 'ajv'
 import { describe, expect, test } from 'vitest'
 

@@ -1,4 +1,8 @@
-/** What waits in a store while no instance runs, as the doctor and a node's metrics see it. */
+/**
+ * What waits in a store while no instance runs, as the doctor and a node's metrics see it.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import {
   createTopic,
