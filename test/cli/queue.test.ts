@@ -1,8 +1,4 @@
-/**
- * `highwater queue`, and what `group` and `doctor` say about a job queue.
- *
- * @module-tag ci
- */
+/** `highwater queue`, and what `group` and `doctor` say about a job queue. */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
 import {
