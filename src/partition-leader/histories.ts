@@ -53,14 +53,16 @@ export class PartitionHistories implements Histories {
 
   /**
    * A replica on this node spares the question, if it knows that the records are committed. If it
-   * only has them, it answers for a silent leader.
+   * only has them and is in sync, it answers for a silent leader.
    */
   vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null> {
-    if (offset <= 0 || this.#find(id) === undefined) return NO_HISTORY
+    const found = offset > 0 ? this.#find(id) : undefined
+    if (found === undefined) return NO_HISTORY
     const replica = this.#node.partitions.getIfOpen(id.topicId, id.partition)
     if (replica?.isUsable && offset <= replica.highWatermark) return replica.leaderEpoch
     // An in-sync follower has each committed record before it hears of the commit.
-    const ownEpoch = replica?.isUsable && offset <= replica.log.logEnd ? replica.leaderEpoch : null
+    const isInSync = replica?.isUsable === true && found.image.isr.includes(this.#node.nodeId)
+    const ownEpoch = isInSync && offset <= replica.log.logEnd ? replica.leaderEpoch : null
     if (this.isSilent(id)) return ownEpoch
     return this.#ask(id, null, 0).then((told) => {
       if (told === null) return ownEpoch

@@ -47,6 +47,13 @@ async function loseTail(queue: Queue): Promise<void> {
   await restart(queue, 3)
 }
 
+/** Node 2, the leader, is frozen for the first 1.5 s of `work`. */
+async function duringStall(queue: Queue, work: () => Promise<unknown>): Promise<void> {
+  const { process } = queue.node(2)
+  process.freeze()
+  await Promise.all([work(), queue.sleep(1_500).then(() => process.thaw())])
+}
+
 async function commit(queue: Queue, groupId: string, offset: number, leaderEpoch = -1) {
   const partitions = [
     { partitionIndex: 0, committedOffset: offset, committedLeaderEpoch: leaderEpoch },
@@ -365,10 +372,51 @@ describe('while a leader does not answer', () => {
     }, LAYOUT),
   )
 
+  it.each([
+    ['the first commit of a group', 0, 10, false, '4/-1'],
+    ['the first commit of a member', 0, 10, true, '4/-1'],
+    ['a later commit without a member', 3, 10, false, '4/-1'],
+    ['a commit beyond the end', 0, 15, false, '15/-1'],
+  ])('%s waits for the end of a stall', (_name, before, offset, isMember, fetched) =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      if (before > 0) await commit(queue, 'g', before)
+      const member = isMember ? await join(queue, 'classic') : null
+      await duringStall(queue, async () => member?.commit(offset) ?? commit(queue, 'g', offset))
+      await loseTail(queue)
+      await queue.produce(20)
+      expect(await committed(queue, 'g')).toBe(fetched)
+    }, LAYOUT),
+  )
+
+  it('so does the reset of a queue', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await duringStall(queue, () => queue.resetTo(10))
+      await loseTail(queue)
+      await queue.produce(20)
+      expect(await startOf(queue, GROUP)).toBe(4)
+    }, LAYOUT))
+
+  it('only the first of those waits, and for under 5 s', () =>
+    Queue.play(async (queue) => {
+      await queue.produce(4)
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      questions.mockReturnValue(new Promise(() => {}))
+      const seconds: number[] = []
+      for (const offset of [1, 2, 3]) {
+        const startMs = queue.io.clock.monotonicMs()
+        await commit(queue, 'plain', offset)
+        seconds.push(Math.floor((queue.io.clock.monotonicMs() - startMs) / 1_000))
+      }
+      expect(seconds).toEqual([4, 0, 0])
+    }, LAYOUT))
+
   it("the coordinator's replica answers for it, also before it has heard of the commit", () =>
     Queue.play(
       async (queue) => {
         await queue.produce(10)
+        const member = await join(queue, 'classic')
         const { partitions } = queue.node(1).running.parts.membership
         const replica = present(partitions?.getIfOpen(queue.topic().id, 0), 'node 1 has a replica')
         using mark = vi.spyOn(replica, 'highWatermark', 'get')
@@ -377,9 +425,13 @@ describe('while a leader does not answer', () => {
         questions.mockResolvedValue(null)
         using epochs = vi.spyOn(PartitionHistories.prototype, 'vouchFor')
         // The first waits for the leader, and the others do not ask.
-        for (const offset of [9, 10, 15]) await commit(queue, 'g', offset)
+        for (const offset of [9, 10, 15]) await member.commit(offset)
+        // Out of sync, it may hold other records than those that a client has read.
+        using isr = vi.spyOn(present(partitionOf(queue), 'it exists'), 'isr', 'get')
+        isr.mockReturnValue([2, 3])
+        await member.commit(8)
         const told = await Promise.all(epochs.mock.results.map(({ value }) => value))
-        expect(told).toEqual([0, 0, null])
+        expect(told).toEqual([0, 0, null, null])
       },
       { ...LAYOUT, jobs: [[2, 3, 1]] },
     ))
@@ -399,20 +451,22 @@ describe('while a leader does not answer', () => {
     }, LAYOUT),
   )
 
-  it('only the first of several commits waits for it', () =>
+  it("only the first of a member's later commits waits for it", () =>
     Queue.play(async (queue) => {
-      await queue.produce(4)
+      await queue.produce(5)
+      const member = await join(queue, 'classic')
+      await member.commit(1)
       using questions = vi.spyOn(PeerCalls.prototype, 'ask')
       questions.mockReturnValue(new Promise(() => {}))
       const waits: boolean[] = []
-      for (const offset of [1, 2, 3]) {
+      for (const offset of [2, 3, 4]) {
         const startMs = queue.io.clock.monotonicMs()
-        await commit(queue, 'plain', offset)
+        await member.commit(offset)
         waits.push(queue.io.clock.monotonicMs() - startMs >= 500)
       }
       expect(waits).toEqual([true, false, false])
       await queue.sleep(3_000)
-      await commit(queue, 'plain', 4)
+      await member.commit(5)
       expect(questions).toHaveBeenCalledTimes(2)
     }, LAYOUT))
 })

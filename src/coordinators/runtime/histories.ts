@@ -49,3 +49,25 @@ export interface Histories {
   /** For how long the questions about the partition have gone unanswered, in its leader epoch. */
   silenceMsOf(id: PartitionId): number
 }
+
+/**
+ * How long a request waits for a silent leader if only that can tell its epoch: enough for a stall to
+ * end, or to cause an election. Each question takes half a second, and none if there is no leader.
+ */
+const DOUBT_WAIT_MS = 4_000
+const DOUBT_QUESTIONS_MAX = 8
+
+/** As {@link Histories.vouchFor}, for a leader that has been silent. */
+export async function waitForLeader(
+  histories: Histories,
+  id: PartitionId,
+  offset: number,
+): Promise<number | null> {
+  for (let count = 0; count < DOUBT_QUESTIONS_MAX; count++) {
+    if (histories.isSilent(id) && histories.silenceMsOf(id) >= DOUBT_WAIT_MS) break
+    const hasAnswered = (await histories.endOf(id, histories.epochOf(id))) !== null
+    const epoch = hasAnswered ? await histories.vouchFor(id, offset) : null
+    if (epoch !== null) return epoch
+  }
+  return null
+}

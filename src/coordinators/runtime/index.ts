@@ -2,7 +2,7 @@ export { applyBatch, encodePrefixed } from './batches.ts'
 export type { Fold } from './batches.ts'
 export { Coordinator } from './coordinator.ts'
 export type { AnyCoordinator, CoordinatorOptions } from './coordinator.ts'
-export { historyEpochField, NO_HISTORY, OWN_TAG } from './histories.ts'
+export { historyEpochField, NO_HISTORY, OWN_TAG, waitForLeader } from './histories.ts'
 export type { Histories, PartitionId } from './histories.ts'
 export { hasPartition, Step } from './machine.ts'
 export type {

@@ -3,7 +3,7 @@
  * Rules: org.apache.kafka.coordinator.share.ShareCoordinatorShard.
  */
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
-import { hasPartition, NO_HISTORY } from '../runtime/index.ts'
+import { hasPartition, NO_HISTORY, waitForLeader } from '../runtime/index.ts'
 import { ARCHIVED, mergeBatches } from './batches.ts'
 import type { StateBatch } from './batches.ts'
 import { fitToLog } from './history.ts'
@@ -109,8 +109,12 @@ const replace = stateRequest(
 
 const initialize: StateRequest<Initialize, StateResult> = Object.assign(
   async (coordinator: ShareCoordinator, call: Initialize) => {
-    const told = coordinator.options.histories.vouchFor(call, call.startOffset)
-    const historyEpoch = (told instanceof Promise ? await told : told) ?? NO_HISTORY
+    const { histories } = coordinator.options
+    const told = histories.vouchFor(call, call.startOffset)
+    const historyEpoch =
+      (told instanceof Promise ? await told : told) ??
+      (await waitForLeader(histories, call, call.startOffset)) ??
+      NO_HISTORY
     return replace(coordinator, { ...call, historyEpoch })
   },
   { refuse: replace.refuse },

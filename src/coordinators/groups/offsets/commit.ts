@@ -104,7 +104,7 @@ function prepare(
   const known = groups.options.topics()
   const topics = call.topics.map((topic) => lookUp(known, topic, isById))
   const checking = isConsumer ? checkReplacedPositions(groups, call.groupId, topics) : null
-  const vouchers = vouchForAll(groups, call.groupId, topics)
+  const vouchers = vouchForAll(groups, call.groupId, topics, isConsumer)
   return checking === null ? vouchers : Promise.all([vouchers, checking]).then(([all]) => all)
 }
 
@@ -112,6 +112,7 @@ function vouchForAll(
   groups: GroupCoordinator,
   groupId: string,
   topics: readonly CommittingTopic[],
+  isConsumer: boolean,
 ): Vouchers | Promise<Vouchers> {
   const vouchers = new Map<string, Vouched>()
   const questions: Array<Promise<unknown>> = []
@@ -121,7 +122,7 @@ function vouchForAll(
       if (one.refusal !== 0) continue
       const id = { topicId, partition: one.partitionIndex }
       const before = state && state.offsets.committed.get(groupId)?.get(name)?.get(id.partition)
-      const vouched = vouchFor(groups.options.histories, id, positionOf(one), before)
+      const vouched = vouchFor(groups.options.histories, id, positionOf(one), isConsumer, before)
       const note = (known: Vouched) => vouchers.set(keyOf(topicId, one), known)
       if (vouched instanceof Promise) questions.push(vouched.then(note))
       else note(vouched)

@@ -7,7 +7,7 @@
  */
 import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
-import { NO_HISTORY } from '../../runtime/index.ts'
+import { NO_HISTORY, waitForLeader } from '../../runtime/index.ts'
 import type { Histories, PartitionId } from '../../runtime/index.ts'
 import type { GroupOptions } from '../kind.ts'
 import type { StoredOffset } from './stored.ts'
@@ -17,13 +17,6 @@ import type { StoredOffset } from './stored.ts'
  * OffsetFetch as a whole, also after the error of one partition, so the wait holds up all the others.
  */
 const LEADER_WAIT_MS = 20_000
-
-/**
- * How long a commit waits for a silent leader if only that can tell its epoch: enough for a stall to
- * end, or to cause an election. Each question takes half a second, and none if there is no leader.
- */
-const DOUBT_WAIT_MS = 4_000
-const DOUBT_QUESTIONS_MAX = 8
 
 /** Who has been given the cut in place of a stored offset. A consumer outranks a tool. */
 const rewoundFor = new WeakMap<StoredOffset, 'consumer' | 'tool'>()
@@ -50,12 +43,14 @@ export interface Vouched {
 /**
  * Returns a promise only if a leader must be asked.
  *
+ * @param isConsumer the commit comes from a member or a transaction
  * @param before the offset that the commit will replace; null if that is not known yet
  */
 export function vouchFor(
   histories: Histories,
   id: PartitionId,
   position: Position,
+  isConsumer: boolean,
   before: StoredOffset | undefined | null,
 ): Vouched | Promise<Vouched> {
   const { offset, leaderEpoch } = position
@@ -73,7 +68,9 @@ export function vouchFor(
     return histories.isSilent(id) ? vouched : histories.endOf(id, leaderEpoch).then(withEnd)
   }
   const orAskAgain = (epoch: number | null): Vouched | Promise<Vouched> =>
-    epoch === null && isEpochInDoubt(position, before, histories.epochOf(id))
+    epoch === null &&
+    (lacksEpoch(position, isConsumer, before) ||
+      isEpochInDoubt(position, before, histories.epochOf(id)))
       ? waitForLeader(histories, id, offset).then(of)
       : of(epoch)
   const told = histories.vouchFor(id, offset)
@@ -95,19 +92,14 @@ function isEpochInDoubt(
   return epochBefore !== undefined && Math.max(leaderEpoch, epochBefore) !== currentEpoch
 }
 
-/** As `Histories.vouchFor`, for a leader that has been silent. */
-async function waitForLeader(
-  histories: Histories,
-  id: PartitionId,
-  offset: number,
-): Promise<number | null> {
-  for (let count = 0; count < DOUBT_QUESTIONS_MAX; count++) {
-    if (histories.isSilent(id) && histories.silenceMsOf(id) >= DOUBT_WAIT_MS) break
-    const hasAnswered = (await histories.endOf(id, histories.epochOf(id))) !== null
-    const epoch = hasAnswered ? await histories.vouchFor(id, offset) : null
-    if (epoch !== null) return epoch
-  }
-  return null
+/** True if {@link historyEpochOf} has no epoch to go by unless a leader answers. */
+function lacksEpoch(
+  { offset, leaderEpoch }: Position,
+  isConsumer: boolean,
+  before: StoredOffset | undefined | null,
+): boolean {
+  if (leaderEpoch >= 0) return false
+  return before?.historyEpoch === undefined || (!isConsumer && offset !== before.offset)
 }
 
 /**
