@@ -29,6 +29,7 @@ GROUP = "copy"
 ABORT_SHARE = 0.25
 TRANSACTION_S = 0.3
 TIMEOUT_S = 10
+STALL_S = 60
 # Each burst makes several batches for one partition, so that a batch follows one that is refused.
 BURST = 10
 BATCHING = {"batch.num.messages": 4, "linger.ms": 1}
@@ -143,6 +144,11 @@ class Worker(Task):
             log(f"{self.name}: {error}")
             self.must_rewind = True
 
+    def report(self):
+        """Logs where a worker that no longer commits is waiting."""
+        calls = " > ".join(f"{one.name}:{one.lineno}" for one in traceback.extract_stack(sys._current_frames()[self.ident]))
+        log(f"{self.name} has not committed for {STALL_S} s, and is in {calls}")
+
     def start_producer(self):
         """This also ends the transaction that an earlier producer has left open."""
         producer = Producer({**self.config, **WRITING, **AGAINST_HANGING, "transactional.id": self.name})
@@ -249,7 +255,11 @@ class Load:
 
     def mark(self):
         before = [worker.commits for worker in self.workers]
-        wait_until(lambda: all(worker.commits > count for worker, count in zip(self.workers, before)))
+        late = lambda: [worker for worker, count in zip(self.workers, before) if worker.commits == count]
+        report = threading.Timer(STALL_S, lambda: [worker.report() for worker in late()])
+        report.start()
+        wait_until(lambda: not late())
+        report.cancel()
         return {"acknowledgedAtMs": time.time() * 1000}
 
     def leaders(self):
