@@ -122,7 +122,9 @@ class Worker(Task):
         self.read_ends = Counter()
         self.producer = None
         self.must_rewind = False
-        self.consumer = Consumer({**config, **reading(GROUP), "auto.offset.reset": "earliest"})
+        self.statistics = "{}"
+        noting = {"statistics.interval.ms": 5000, "stats_cb": lambda text: setattr(self, "statistics", text)}
+        self.consumer = Consumer({**config, **reading(GROUP), **noting, "auto.offset.reset": "earliest"})
         self.consumer.subscribe(["input"], on_revoke=self.revoked)
 
     def revoked(self, _consumer, _partitions):
@@ -147,7 +149,12 @@ class Worker(Task):
     def report(self):
         """Logs where a worker that no longer commits is waiting."""
         calls = " > ".join(f"{one.name}:{one.lineno}" for one in traceback.extract_stack(sys._current_frames()[self.ident]))
-        log(f"{self.name} has not committed for {STALL_S} s, and is in {calls}")
+        known = json.loads(self.statistics)
+        partitions = known.get("topics", {}).get("input", {}).get("partitions", {}).values()
+        shown = ("partition", "leader", "fetch_state", "next_offset", "ls_offset", "hi_offset")
+        owned = [{key: one[key] for key in shown} for one in partitions if one["desired"]]
+        state = f"at {known.get('time')} its group was {known.get('cgrp')}, and it had {owned}"
+        log(f"{self.name} has not committed for {STALL_S} s, and is in {calls}; {state}")
 
     def start_producer(self):
         """This also ends the transaction that an earlier producer has left open."""
