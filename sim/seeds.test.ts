@@ -103,7 +103,7 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   'replicated-store': byDepth(
     [],
     [STORE_COMMON, TOPICS],
-    [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again, upgrades, UNSUITABLE errors'],
+    [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again'],
   ),
   'store-on-kafka': byDepth([], [TOPICS], [TIMERS, TOPICS, TOPICS_RARE]),
   join: byDepth([], ['commits'], [JOIN]),
