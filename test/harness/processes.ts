@@ -4,6 +4,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomInt } from 'node:crypto'
+import { createSocket } from 'node:dgram'
 import { setMaxListeners } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -213,13 +214,14 @@ export async function hasProgram(name: string): Promise<boolean> {
 
 /**
  * `count` TCP ports of 127.0.0.1 that are free now, all different. They lie below the range from which systems take
- * the ports of outgoing connections, so that none of those takes one while its server is down.
+ * the ports of outgoing connections, so that none of those takes one while its server is down. Nobody else gets
+ * them from here until this process ends.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>()
   while (ports.size < count) {
     const port = randomInt(10_000, 32_000)
-    if (await isFree(port)) ports.add(port)
+    if (await reserve(port)) ports.add(port)
   }
   return [...ports]
 }
@@ -229,10 +231,25 @@ export async function freePortRange(count: number): Promise<number> {
   for (;;) {
     const [first = 0] = await freePorts(1)
     const free = await Promise.all(
-      Array.from({ length: count }, (_, index) => isFree(first + index)),
+      Array.from({ length: count - 1 }, (_, index) => reserve(first + 1 + index)),
     )
     if (!free.includes(false)) return first
   }
+}
+
+/**
+ * A port looks free until its server starts, and whenever that is down. So this process holds the UDP port of the same
+ * number, which does not hinder the server, and which the system gives to only one test at a time.
+ */
+async function reserve(port: number): Promise<boolean> {
+  const socket = createSocket('udp4').unref()
+  const isHeld = await new Promise<boolean>((resolve) => {
+    socket.once('error', () => resolve(false))
+    socket.bind(port, '127.0.0.1', () => resolve(true))
+  })
+  if (isHeld && (await isFree(port))) return true
+  socket.close()
+  return false
 }
 
 function isFree(port: number): Promise<boolean> {
