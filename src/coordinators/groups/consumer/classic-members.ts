@@ -6,12 +6,21 @@
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroup…ToConsumerGroup`).
  */
 import { errorCodes, JoinGroupApi, SyncGroupApi } from '../../../protocol/index.ts'
+import { filtered, union } from '../assignment/assignment.ts'
+import type { Assignment } from '../assignment/assignment.ts'
 import { excessOf, inSteps } from '../epochs/heartbeat.ts'
 import { AWAY, senderOf } from '../epochs/members.ts'
 import type { ClassicHost, GroupStep } from '../kind.ts'
 import { forgetRefusedMember, noteRefusedMember } from '../refused-members.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
-import { assignmentBytes, byTopicId, PROTOCOL_TYPE, subscriptionOf } from './consumer-protocol.ts'
+import {
+  assignmentBytes,
+  byTopicId,
+  PROTOCOL_TYPE,
+  subscriptionOf,
+  unknownTopics,
+} from './consumer-protocol.ts'
+import type { Named } from './consumer-protocol.ts'
 import type { ConsumerGroup, Member } from './group.ts'
 import {
   advance,
@@ -108,7 +117,7 @@ function join(step: GroupStep, group: ConsumerGroup, joining: Joining): void {
     rebalanceTimeoutMs: call.rebalanceTimeoutMs,
     classic: { sessionTimeoutMs, protocols },
   }
-  const owned = byTopicId(subscription.ownedPartitions, step.topics)
+  const owned = ownedBy(step, former, subscription.ownedPartitions)
   const report = { owned, mayLag: false, hasResubscribed: !isSameSubscription(before, profile) }
   const answer = (last: GroupStep): void => {
     const [, member] = writtenMember(last, groupId, memberId)
@@ -138,6 +147,20 @@ function join(step: GroupStep, group: ConsumerGroup, joining: Joining): void {
       answer,
     ],
     refuse,
+  )
+}
+
+/**
+ * A new coordinator may not know a topic yet that an earlier one has assigned. It cannot match the
+ * name to the id, so a member that names an unknown topic still has all its partitions of such topics.
+ */
+function ownedBy({ topics }: GroupStep, member: Member | undefined, named: Named): Assignment {
+  const owned = byTopicId(named, topics)
+  if (member === undefined || unknownTopics(named, topics).length === 0) return owned
+  const held = union(member.current.assigned, member.current.revoking)
+  return union(
+    owned,
+    filtered(held, (topicId) => topics.byId(topicId) === undefined),
   )
 }
 

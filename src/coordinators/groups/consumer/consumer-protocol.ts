@@ -19,11 +19,20 @@ export function subscriptionOf([first]: readonly ClassicProtocol[]) {
     : readConsumerProtocol(ConsumerProtocolSubscription, first.metadata)
 }
 
-/** Leaves out the topics that do not exist. */
-export function byTopicId(
-  named: ReadonlyArray<{ readonly topic: string; readonly partitions: readonly number[] }>,
-  topics: TopicsView,
-): Assignment {
+export type Named = ReadonlyArray<{
+  readonly topic: string
+  readonly partitions: readonly number[]
+}>
+
+/** The topics that this node does not know: they are deleted, or its metadata is behind. */
+export function unknownTopics(named: Named, topics: TopicsView): string[] {
+  return named
+    .filter(({ topic, partitions }) => partitions.length > 0 && topics.byName(topic) === undefined)
+    .map(({ topic }) => topic)
+}
+
+/** Leaves out the {@link unknownTopics}. */
+export function byTopicId(named: Named, topics: TopicsView): Assignment {
   return assignmentOf(
     named.flatMap(({ topic, partitions }) => {
       const topicId = topics.byName(topic)?.id

@@ -54,7 +54,7 @@ import type { CurrentAssignment, Profile } from './records.ts'
 import { searchIfDue } from './regex.ts'
 import { consumerGroup, ConsumerGroups, writtenMember } from './stored.ts'
 import { assignIfDue, nextTargetInMs, refreshHash } from './target.ts'
-import { appendUpgrade, planUpgrade } from './upgrade.ts'
+import { appendUpgrade, awaitsTopics, planUpgrade } from './upgrade.ts'
 
 export type HeartbeatAnswer = Draft<typeof ConsumerGroupHeartbeatResponse>
 type Beat = Asked<Heartbeat, HeartbeatAnswer>
@@ -155,6 +155,10 @@ function found(step: GroupStep, beat: Beat): Refusal | null {
   )
   const full = replaces ? null : checkRoom(step, 'consumer', members.length)
   if (full !== null) return full
+  if (awaitsTopics(step, other.classic, upgrade)) {
+    const reason = 'A classic member has partitions of a topic that this node does not know yet.'
+    return refusal('COORDINATOR_LOAD_IN_PROGRESS', reason)
+  }
   other.makeWayFor('consumer')
   appendUpgrade(step, groupId, upgrade)
   inSteps(step, [(next) => onHeartbeat(next, beat)], failing(beat))

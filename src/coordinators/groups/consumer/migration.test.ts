@@ -144,6 +144,60 @@ describe('a classic group', () => {
   })
 })
 
+describe('a topic that the coordinator does not know', () => {
+  const both = { subscribedTopicNames: ['t', 'u'] }
+  const claims = [
+    ['was assigned', 'u0 u1', ''],
+    ['has not given up', '', 'u0 u1'],
+  ]
+
+  test.each(claims)('gets no second owner if a classic member %s it', (_, assigned, owned) => {
+    const core = new Harness(new Cluster({}, {}))
+    const memberId = classicGroup(core, classicAssignment(assigned), subscribing(['u'], owned))
+    expect([core.enter('n', both), core.written()]).toEqual(['error 14', ''])
+    core.advance(29_000)
+    expect([core.heartbeat('g', memberId, 1), core.enter('n', both)]).toEqual([0, 'error 14'])
+    core.cluster.grow('u', 2)
+    expect(core.enter('n', both)).toBe('2 []')
+    expect(rejoin(core, { memberId, ...subscribing(['u']) })[1]).toMatch(/^2 \[u\d\]$/)
+    expect(core.beat('n', 2)).toMatch(/^2 \[u\d\]$/)
+    core.checkReplay()
+  })
+
+  test.each(claims)('counts as deleted after 30 s, if a member %s it', (_, assigned, owned) => {
+    const core = new Harness()
+    const memberId = classicGroup(core, classicAssignment(assigned), subscribing(['u'], owned))
+    for (let tries = 0; tries < 3; tries++) {
+      expect([core.enter('n'), core.heartbeat('g', memberId, 1)]).toEqual(['error 14', 0])
+      core.advance(10_000)
+    }
+    expect(core.enter('n')).toBe('2 [t0 t1 t2 t3]')
+  })
+
+  test('delays no upgrade if nobody has its partitions', () => {
+    const core = new Harness()
+    classicGroup(core, undefined, subscribing(['t', 'u']))
+    expect(core.enter('n')).toBe('2 []')
+  })
+
+  test('stays with a cooperative member until it gives the partitions up', () => {
+    const cluster = new Cluster({}, {})
+    const behind = cluster.image
+    cluster.grow('t', 4)
+    const current = cluster.image
+    const [core, memberId] = mixed(new Harness(cluster))
+    cluster.image = behind
+    const moved = core.moved()
+    moved.advance(1_000)
+    rejoin(moved, { memberId, ...subscribing(['t'], 't0 t1') })
+    const owners = () => moved.consumers.owners.get(current.topics.byName('t')?.id ?? '')
+    expect([0, 1].map((index) => owners()?.get(index)?.memberId)).toEqual([memberId, memberId])
+    rejoin(moved, { memberId })
+    expect(owners()?.get(0)).toBeUndefined()
+    moved.checkReplay()
+  })
+})
+
 describe('a mixed group', () => {
   test('asks classic members to join again for a new target, not for a new group epoch', () => {
     const [core, memberId] = mixed()

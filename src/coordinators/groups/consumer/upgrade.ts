@@ -11,7 +11,7 @@ import { filtered, NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import { keyOf, TargetEpochValue, valueOf } from '../epochs/records.ts'
 import type { ClassicGroupView, ClassicMember, GroupStep } from '../kind.ts'
-import { byTopicId, PROTOCOL_TYPE, subscriptionOf } from './consumer-protocol.ts'
+import { byTopicId, PROTOCOL_TYPE, subscriptionOf, unknownTopics } from './consumer-protocol.ts'
 import { sortedNames, startSession } from './members.ts'
 import { migrationPolicy } from './policy.ts'
 import {
@@ -26,12 +26,23 @@ import {
 } from './records.ts'
 import type { Profile } from './records.ts'
 
+/**
+ * A topic that stays unknown so long counts as deleted. By default, a broker that is cut off from
+ * the controller has stopped coordinating well before.
+ */
+const TOPIC_WAIT_MS = 30_000
+
+/** By the members of a classic group: since when its upgrade has waited for each topic. */
+const unknownSinceMs = new WeakMap<object, ReadonlyMap<string, number>>()
+
 interface Translated {
   readonly memberId: string
   readonly profile: Profile
   readonly assigned: Assignment
   /** What it had when it last joined. */
   readonly owned: Assignment
+  /** The topics that `assigned` and `owned` lack, because this node does not know them. */
+  readonly unknown: readonly string[]
 }
 
 export interface Upgrade {
@@ -87,7 +98,28 @@ function translate({ topics }: GroupStep, member: ClassicMember): Translated | s
     },
     assigned: byTopicId(assignment.assignedPartitions, topics),
     owned: byTopicId(subscription.ownedPartitions, topics),
+    unknown: unknownTopics(
+      [...assignment.assignedPartitions, ...subscription.ownedPartitions],
+      topics,
+    ),
   }
+}
+
+/**
+ * A classic leader may have assigned a topic that this node does not know yet. The consumer group
+ * could not record the owner without the topic's id, and would give the partitions to a second one.
+ * So the upgrade waits for the metadata, or for an assignment without that topic.
+ */
+export function awaitsTopics(
+  { nowMs }: GroupStep,
+  classic: ClassicGroupView,
+  upgrade: Upgrade,
+): boolean {
+  const before = unknownSinceMs.get(classic.members)
+  const names = upgrade.members.flatMap(({ unknown }) => unknown)
+  const since = new Map(names.map((name) => [name, before?.get(name) ?? nowMs]))
+  unknownSinceMs.set(classic.members, since)
+  return since.values().some((sinceMs) => nowMs - sinceMs < TOPIC_WAIT_MS)
 }
 
 /**
