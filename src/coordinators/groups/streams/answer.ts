@@ -49,11 +49,10 @@ export function answerOf(
   const topology = present(group.topology, 'A group that answers has a topology')
   const configured = topology.configured(step.config.image())
   const { epoch, assigned } = member.current
-  // After a lost answer a client names its tasks. Apache Kafka does not tell it again.
+  // After a lost answer a client names its tasks. Even if they are the right ones, it may be about to
+  // take those of an earlier answer. Apache Kafka does not tell it again.
   const isNews =
-    call.memberEpoch === JOINS ||
-    !isSameRoles(assigned, held.assigned) ||
-    !isSameRoles(assigned, owned ?? assigned)
+    call.memberEpoch === JOINS || owned !== null || !isSameRoles(assigned, held.assigned)
   const endpoints = endpointsOf(step, group, configured)
   return {
     errorCode: 0,

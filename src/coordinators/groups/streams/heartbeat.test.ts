@@ -15,7 +15,7 @@ function alone(settings = {}, fields: Partial<Heartbeat> = {}): Harness {
 }
 
 describe('stream threads', () => {
-  test('get the answers of Apache Kafka 4.4.0 while topics appear and a second one joins', () => {
+  test('get the tasks and epochs of Apache Kafka 4.4.0 while topics appear and a second one joins', () => {
     const core = new Harness(clusterOf(STANDBY, {}))
     expect(core.enter('a')).toBe('2 [/] status 1')
     expect(core.written()).toBe('19:a 23 17 21:a 20 22:a')
@@ -33,7 +33,7 @@ describe('stream threads', () => {
     expect(core.beat('a', 4)).toBe('4 [0_0 1_0/1_1]')
     expect(core.beat('a', 4)).toBe('4')
     expect(core.beat('b', 5)).toBe('5')
-    expect(core.beat('a', 4, '0_0 1_0/1_1')).toBe('5')
+    expect(core.beat('a', 4, '0_0 1_0/1_1')).toBe('5 [0_0 1_0/1_1]')
     expect(core.beat('b', 5)).toBe('5 [0_1 1_1/1_0]')
     expect(core.described().groupState).toBe('Stable')
     core.checkReplay()
@@ -41,7 +41,11 @@ describe('stream threads', () => {
 
   test('write nothing while their group is stable', () => {
     const core = alone()
-    expect([core.beat('a', 2), core.beat('a', 2, ALL), core.written()]).toEqual(['2', '2', ''])
+    expect([core.beat('a', 2), core.beat('a', 2, ALL), core.written()]).toEqual([
+      '2',
+      `2 [${ALL}]`,
+      '',
+    ])
   })
 
   test('keep a standby until its active task is free, and then swap them in one answer', () => {
@@ -50,7 +54,7 @@ describe('stream threads', () => {
     expect(core.settle()).toEqual({ a: '0_0 1_0/1_1', b: '0_1 1_1/1_0' })
     core.setTargets({ a: '0_0 1_1/1_0', b: '0_1 1_0/1_1' })
     expect(core.beat('a', 3)).toBe('3 [0_0/1_0 1_1]')
-    expect(core.beat('a', 3, '0_0/1_0 1_1')).toBe('4')
+    expect(core.beat('a', 3, '0_0/1_0 1_1')).toBe('4 [0_0/1_0 1_1]')
     expect(core.beat('b', 3)).toBe('3 [0_1/1_0 1_1]')
     expect(core.beat('a', 4)).toBe('4')
     expect(core.beat('b', 3, '0_1/1_0 1_1')).toBe('4 [0_1 1_0/1_1]')
@@ -103,7 +107,7 @@ describe('stream threads', () => {
     expect(core.beat('a', 3)).toBe('4 [1_0/]')
     core.setTargets({ a: '/' })
     expect(core.beat('a', 4)).toBe('4 [/]')
-    expect([core.beat('a', 4, '/1_0'), core.beat('a', 4, '/')]).toEqual(['4 [/]', '5'])
+    expect([core.beat('a', 4, '/1_0'), core.beat('a', 4, '/')]).toEqual(['4 [/]', '5 [/]'])
   })
 
   test('in three processes have both standbys of each task', () => {
@@ -205,13 +209,28 @@ describe('a lost answer', () => {
     expect(core.beat('b', 3, '/')).toBe('3 [0_1 1_1/]')
   })
 
+  test('is repeated for a member that names the right tasks, and has yet to take older ones', () => {
+    const core = alone()
+    const kept = '0_0 1_0/'
+    core.enter('b')
+    core.beat('a', 2)
+    core.beat('a', 2, kept)
+    core.beat('b', -1)
+    expect(core.beat('a', 3)).toBe(`4 [${ALL}]`)
+    core.enter('c')
+    // Its next two answers are lost.
+    expect(core.beat('a', 4)).toBe(`4 [${kept}]`)
+    expect(core.beat('a', 4, kept)).toBe(`5 [${kept}]`)
+    expect(core.beat('a', 4, kept)).toBe(`5 [${kept}]`)
+  })
+
   test('lets a member go on with its previous epoch only if it names tasks that it still has', () => {
     const core = alone()
     core.enter('b')
     core.beat('a', 2)
     core.beat('a', 2, '0_0 1_0/')
     const tries = [null, ALL, '0_0 1_0/1_1', '0_0 1_0/'].map((owned) => core.beat('a', 2, owned))
-    expect(tries).toEqual(['error 110', 'error 110', 'error 110', '3'])
+    expect(tries).toEqual(['error 110', 'error 110', 'error 110', '3 [0_0 1_0/]'])
     expect([core.beat('a', 4), core.enter('a')]).toEqual(['error 110', '3 [0_0 1_0/]'])
   })
 })
