@@ -55,6 +55,17 @@ function threadSecondsOf(pid: number, name?: RegExp): number {
   return nanos / 1e9
 }
 
+/** Returns a function that tells which share of the cores' time a virtual machine's host has taken since this call. */
+export function watchSteal(): () => number {
+  // The first eight figures of proc_stat(5) add up to all time, and the last of them is `steal`.
+  const read = () => readFileSync('/proc/stat', 'utf8').split(/\s+/, 9).slice(1).map(Number)
+  const before = read()
+  return () => {
+    const ticks = read().map((count, index) => count - (before[index] ?? 0))
+    return (ticks.at(-1) ?? 0) / ticks.reduce((sum, count) => sum + count)
+  }
+}
+
 /** Of all children of this process that have ended: cutime and cstime of proc_pid_stat(5). */
 export function childrenCpuSeconds(): number {
   const stat = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]?.split(' ') ?? []

@@ -12,9 +12,11 @@ import { parseArgs } from 'node:util'
 import { kafkaJars } from '../../test/harness/apache.ts'
 import { onEnd, projectRoot, runOk } from '../../test/harness/processes.ts'
 import { installVolumePeers } from '../cases/volume.ts'
+import { watchSteal } from '../lib/figures.ts'
 import { installPeers } from '../lib/peers.ts'
 import { installQueuePeers } from '../queue/systems.ts'
 import { runsOf, THREE_NODE_LOADS } from './headlines.ts'
+import { percentText } from './numbers.ts'
 import { pagesOf } from './pages.ts'
 import { beginCase, caseOf, forgetResults, Results } from './results.ts'
 
@@ -128,6 +130,7 @@ async function measureCase(planned: Planned & { readonly name: string }): Promis
   // Other checkouts are for the printed tables: the pages name neither them nor their figures.
   const others = against.flatMap((folder) => ['--against', folder])
   const startMs = performance.now()
+  const stealSoFar = watchSteal()
   const child = spawn(
     process.execPath,
     [
@@ -146,10 +149,13 @@ async function measureCase(planned: Planned & { readonly name: string }): Promis
   const forget = onEnd(() => child.kill())
   const [code] = (await once(child, 'exit')) as [number | null]
   forget()
-  if (code === 0) succeed()
+  const steal = stealSoFar()
+  if (code === 0) succeed(steal)
   else process.exitCode = 1
   const seconds = Math.round((performance.now() - startMs) / 1000)
-  console.log(`== ${name} ${code === 0 ? 'took' : 'FAILED after'} ${seconds} s of ${budgetSeconds}`)
+  console.log(
+    `== ${name} ${code === 0 ? 'took' : 'FAILED after'} ${seconds} s of ${budgetSeconds}, with ${percentText(steal)} steal time`,
+  )
 }
 
 /** The plan's options. Those of a trial replace them, and those of the command line replace both. */

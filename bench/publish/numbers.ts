@@ -15,3 +15,7 @@ export function ratioOf({ ours, theirs }: Pair): number {
 export function ratioText(ratio: number): string {
   return ratio > 0 && ratio < 0.1 ? ratio.toPrecision(2) : ratio.toFixed(2)
 }
+
+export function percentText(share: number): string {
+  return `${Math.round(share * 100)} %`
+}

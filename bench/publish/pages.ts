@@ -6,7 +6,8 @@ import { code, table } from '../../tools/reference/markdown.ts'
 import { callsParagraphs } from './calls.ts'
 import { chart, CHART_TITLE } from './chart.ts'
 import { headlines, mediansOf, rangesWithDefaults, runsOf, threeNodes } from './headlines.ts'
-import { numberText, ratioOf, ratioText } from './numbers.ts'
+import { numberText, percentText, ratioOf, ratioText } from './numbers.ts'
+import { caseOf } from './results.ts'
 import type { CaseRun, Results } from './results.ts'
 import { KAFKA, QUEUES, select } from './selection.ts'
 import type { Labelled, Limit, LimitLoad, Pair, Selection } from './selection.ts'
@@ -18,6 +19,8 @@ const PAGE = 'docs/benchmarks.md'
 const DAY =
   'An idempotent librdkafka producer writes 1,000 records a second to 6 partitions without linger, and one consumer reads them.'
 const DEFAULTS = `Highwater acknowledges after the flush to disk, and ${KAFKA} before it.`
+/** With more steal time than this, a section says that the machine was not idle. */
+const STEAL_MAX = 0.05
 const TRIAL = '**These figures are from a trial run. They mean nothing, and must not be released.**'
 
 /**
@@ -40,7 +43,8 @@ export function pagesOf(all: Results, read = readPage): Record<string, string | 
     paragraphs: readonly string[] = [],
   ): string[] => {
     const runs = results.runs.filter(({ name }) => cases.includes(name))
-    if (runs.length > 0) return [`## ${title}`, ...paragraphs, measuredOn(runs)]
+    const busy = busyHost(results.runs.filter(({ name }) => cases.includes(caseOf(name))))
+    if (runs.length > 0) return [`## ${title}`, ...paragraphs, ...busy, measuredOn(runs)]
     return [`## ${title}`, sectionOf(kept, title) ?? 'Not measured.']
   }
   const page = [
@@ -99,6 +103,13 @@ function withBlock(path: string, text: string, paragraphs: readonly string[]): s
 /** The text below the heading, up to the next one. */
 function sectionOf(page: string, title: string): string | undefined {
   return page.split(`\n## ${title}\n\n`)[1]?.split('\n\n## ')[0]
+}
+
+function busyHost(runs: readonly CaseRun[]): string[] {
+  const most = Math.max(...runs.map(({ steal }) => steal))
+  return most > STEAL_MAX
+    ? [`**The machine's host took up to ${percentText(most)} of the cores' time.**`]
+    : []
 }
 
 function measuredOn(runs: readonly CaseRun[]): string {

@@ -23,6 +23,8 @@ export interface CaseRun {
   readonly day: string
   readonly commit: string
   readonly hardware: string
+  /** The share of the cores' time that the host gave to other virtual machines. */
+  readonly steal: number
 }
 
 /** Forgets the case's last result. The case then writes to `rowsFile`, and counts after `succeed`. */
@@ -30,15 +32,15 @@ export async function beginCase(
   name: string,
   args: readonly string[],
   trial: boolean,
-): Promise<{ rowsFile: string; succeed: () => void }> {
+): Promise<{ rowsFile: string; succeed: (steal: number) => void }> {
   mkdirSync(FOLDER, { recursive: true })
   for (const file of [rowsFileOf(name), runFileOf(name)]) rmSync(file, { force: true })
   const day = new Date().toISOString().slice(0, 10)
   const commit = (await runOk('git', ['rev-parse', '--short', 'HEAD'])).stdout.trim()
-  const run: CaseRun = { name, args, trial, day, commit, hardware: await hardware() }
+  const run: Omit<CaseRun, 'steal'> = { name, args, trial, day, commit, hardware: await hardware() }
   return {
     rowsFile: rowsFileOf(name),
-    succeed: () => writeFileSync(runFileOf(name), JSON.stringify(run, null, 2)),
+    succeed: (steal) => writeFileSync(runFileOf(name), JSON.stringify({ ...run, steal }, null, 2)),
   }
 }
 

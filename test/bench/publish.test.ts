@@ -175,7 +175,11 @@ test.each([
 })
 
 /** Later runs repeat the first, unless they are given. Null stands for one that has failed. */
-function pagesFrom(given: Record<string, Row[] | null>, old?: string) {
+function pagesFrom(
+  given: Record<string, Row[] | null>,
+  old?: string,
+  steals: Record<string, number> = {},
+) {
   const rowsOfRuns = new Map<string, Row[]>()
   for (const [name, rowsOfRun] of Object.entries(given)) {
     if (rowsOfRun === null) rowsOfRuns.delete(name)
@@ -183,7 +187,7 @@ function pagesFrom(given: Record<string, Row[] | null>, old?: string) {
   }
   const args = '--nodes 1 --apache --seconds 1.5 --rounds 4 --warm-seconds 180'.split(' ')
   const how = { args, trial: false, day: 'day', commit: 'abc', hardware: 'word '.repeat(30) }
-  const runs = Array.from(rowsOfRuns.keys(), (name) => ({ name, ...how }))
+  const runs = Array.from(rowsOfRuns.keys(), (name) => ({ name, ...how, steal: steals[name] ?? 0 }))
   const pages = pagesOf(new Results(runs, rowsOfRuns), old === undefined ? undefined : () => old)
   return { page: pages['docs/benchmarks.md'] ?? '', readme: pages['README.md'] ?? '' }
 }
@@ -234,6 +238,15 @@ test('a case changes its own rows of the README, and only with all three runs', 
   const before = published('README.md')
   expect(readme.split('\n').filter((line) => !before.includes(line))).toEqual([
     expect.stringContaining('CPU a record | 300 µs |'),
+  ])
+})
+
+test('a section says if the host has taken much time in one of its runs', () => {
+  const sections = pageOf(ROWS, undefined, { 'day.2': 0.4, 'day.3': 0.1, start: 0.05 }).split(
+    '\n## ',
+  )
+  expect(sections.filter((text) => text.includes('host took'))).toEqual([
+    expect.stringMatching(/^An ordinary day.* up to 40 % /s),
   ])
 })
 
