@@ -99,6 +99,19 @@ test('a getter is found in any row of a large table', () => {
   expect(() => allSteps(rules.encodeInSteps({ rows }, true))).toThrow('getter at rows.30000.free')
 })
 
+test.for([0, 3, 2_001, 100_000])(
+  'a named entry is found in any array with %i elements',
+  (length) => {
+    const list = Object.assign(
+      Array.from({ length }, () => 0),
+      { ada: 1 },
+    )
+    const writer = new JsonStateWriter({ before: Array.from({ length: 60_000 }, () => []), list })
+    while (writer.step());
+    expect(writer.loss).toEqual({ what: expect.stringMatching(/'ada'.*list/), isRefused: true })
+  },
+)
+
 test('a cycle is refused, also across steps', () => {
   const items: unknown[] = Array.from({ length: 5000 }, () => ({}))
   items.push(items)

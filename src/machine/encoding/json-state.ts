@@ -142,7 +142,10 @@ export class JsonStateWriter {
     if (keys !== null) this.#notePrototype(value, prototypeKey)
     else if (classOf(value) !== 'Array') this.#noteLoss(classOf(value), true)
     const isSampled = this.#objectCount++ % SAMPLE_INTERVAL === 0
-    if ((isSampled || this.#inspectedCount < INSPECTED_VALUES) && length <= VALUES_PER_STEP) {
+    const isDue =
+      (isSampled || this.#inspectedCount < INSPECTED_VALUES) && length <= VALUES_PER_STEP
+    // An array's named entries are data, so no sample will do. Its values are far cheaper than its keys.
+    if (isDue || (keys === null && Object.values(value).length > length)) {
       this.#inspectedCount += length + 1
       for (const key of leftOutOf(value)) {
         const kind = isGetter(value, key) ? 'getter' : 'property'
