@@ -58,6 +58,8 @@ interface RecordedProbeResult {
   readonly result: ProbeResult
   /** The peer's broker epoch at the time of the probe. After a restart its log may differ. */
   readonly brokerEpoch: number
+  /** The end of the local log with which the probe has compared the peer's. */
+  readonly localLogEnd: number
 }
 
 export class SuspectReplica {
@@ -72,7 +74,7 @@ export class SuspectReplica {
   /** The leader epoch of the current election; -1 before the first. */
   leaderEpoch = -1
   #firstElectedEpoch = -1
-  #electedMs = 0
+  #probingSinceMs = 0
   /**
    * True if an operator or the topic's configuration has forced an unclean election, and so
    * accepted data loss.
@@ -103,13 +105,14 @@ export class SuspectReplica {
     this.#isForcedElection = leaderRecovering && (!this.mayHaveSilentLoss || this.isWithdrawn)
     if (this.#firstElectedEpoch < 0) this.#firstElectedEpoch = leaderEpoch
     this.leaderEpoch = leaderEpoch
-    this.#electedMs = nowMs
+    this.#probingSinceMs = nowMs
     this.#probeResults.clear()
     this.#awaitedBrokers = null
   }
 
-  recordProbeResult(nodeId: number, brokerEpoch: number, result: ProbeResult): void {
-    this.#probeResults.set(nodeId, { result, brokerEpoch })
+  recordProbeResult(nodeId: number, recorded: RecordedProbeResult): void {
+    const { result } = recorded
+    this.#probeResults.set(nodeId, recorded)
     if (typeof result !== 'string')
       this.highestKnownLogEnd = Math.max(this.highestKnownLogEnd, result.highWatermark)
   }
@@ -125,6 +128,12 @@ export class SuspectReplica {
 
   decide(input: VettingInput): VettingDecision {
     const { image, cluster, localLog, minInsyncReplicas, allowsUncleanElection } = input
+    // A repair, or new damage, has moved the local end. By the old common prefix, a peer that has the
+    // repaired records would seem to lack them. So ask all peers again, and give them their time again.
+    if (this.#probeResults.values().some(({ localLogEnd }) => localLogEnd !== localLog.logEnd)) {
+      this.#probeResults.clear()
+      this.#probingSinceMs = input.nowMs
+    }
     const bestPeerLog = betterPeerLog({
       localLog,
       peerLogs: image.replicas.flatMap((id) => this.#peerLogOf(id, cluster) ?? []),
@@ -201,14 +210,18 @@ export class SuspectReplica {
   ): number {
     if (cluster.isActive(nodeId)) {
       const isPeerRecoveringLog = this.#probeResults.get(nodeId)?.result === 'opening'
-      return this.#electedMs + (isPeerRecoveringLog ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
+      return (
+        this.#probingSinceMs + (isPeerRecoveringLog ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
+      )
     }
     if (this.#isForcedElection) return -Infinity
     // A fenced broker that registered after this one may still be starting up, and be unfenced
     // soon.
     const hasRegisteredLater =
       (cluster.broker(nodeId)?.epoch ?? -1) > activeBrokerEpoch(cluster, this.#nodeId)
-    return (hasRegisteredLater ? this.#electedMs : firstControllerContactMs) + responseTimeoutMs
+    return (
+      (hasRegisteredLater ? this.#probingSinceMs : firstControllerContactMs) + responseTimeoutMs
+    )
   }
 
   #peerLogOf(nodeId: number, cluster: ClusterImage): PeerLog | null {

@@ -374,9 +374,14 @@ export class Vetting {
       const connection = this.#connections.get(nodeId) ?? (await this.#env.connectTo(nodeId))
       this.#connections.set(nodeId, connection)
       if (this.#isClosed) return this.#closeConnections()
-      for (const [{ entry, leaderEpoch }, result] of await probeAll(connection, candidates)) {
+      for (const [target, result] of await probeAll(connection, candidates)) {
+        const { entry, leaderEpoch, localLog } = target
         if (entry.suspect.leaderEpoch === leaderEpoch)
-          entry.suspect.recordProbeResult(nodeId, brokerEpoch, result)
+          entry.suspect.recordProbeResult(nodeId, {
+            result,
+            brokerEpoch,
+            localLogEnd: localLog.logEnd,
+          })
       }
     } catch (error) {
       if (!(error instanceof RpcError || error instanceof NetworkError)) throw error

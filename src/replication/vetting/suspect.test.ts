@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest'
+import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
+import { SuspectReplica } from './suspect.ts'
+
+const TIMEOUT_MS = 9_000
+const image = {
+  leaderEpoch: 2,
+  leaderRecovering: false,
+  replicas: [1, 2],
+  addingReplicas: [],
+  removingReplicas: [],
+} as unknown as PartitionImage
+const cluster = { isActive: () => true, broker: () => ({ epoch: 7 }) } as unknown as ClusterImage
+
+/** Broker 2 has all that broker 1 has, and more: its log ends at 79. */
+function elected() {
+  const suspect = new SuspectReplica(1)
+  suspect.onElected(image, 0)
+  const probe = (localLogEnd: number): void => {
+    const log = { lastEpoch: 0, logStart: 0, logEnd: 79, highWatermark: 20 }
+    const result = { ...log, commonPrefixEnd: localLogEnd }
+    suspect.recordProbeResult(2, { result, brokerEpoch: 7, localLogEnd })
+  }
+  const decide = (logEnd: number, nowMs: number): string =>
+    suspect.decide({
+      image,
+      cluster,
+      localLog: { lastEpoch: 0, logStart: 0, logEnd, highWatermark: logEnd },
+      flushedCommittedEndBeforeLoss: 0,
+      minInsyncReplicas: 2,
+      allowsUncleanElection: false,
+      mayReuseLeaderEpoch: false,
+      nowMs,
+      firstControllerContactMs: 0,
+      responseTimeoutMs: TIMEOUT_MS,
+    }).kind
+  return { probe, decide }
+}
+
+describe.for([
+  ['a repair', 39],
+  ['new damage', 29],
+] as const)('if %s moves the end of a suspect that has probed', ([, logEnd]) => {
+  test.for([100, 2 * TIMEOUT_MS])('after %i ms, it probes again and hands over', (nowMs) => {
+    const { probe, decide } = elected()
+    probe(33)
+    expect([decide(33, 0), decide(logEnd, nowMs)]).toEqual(['handOver', 'probe'])
+    expect(decide(logEnd, nowMs + TIMEOUT_MS - 1)).toBe('probe')
+    probe(logEnd)
+    expect(decide(logEnd, nowMs + TIMEOUT_MS)).toBe('handOver')
+  })
+})
