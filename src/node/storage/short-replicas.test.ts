@@ -190,6 +190,15 @@ describe('a replica whose last batches are damaged', () => {
     },
   )
 
+  test.each(['leader', 'follower'])('copies them again if a %s knows no epoch', async (role) => {
+    const { two, three, four, records } = await withTwoEpochs()
+    const torn = role === 'leader' ? two : three
+    tear(torn, 0, Buffer.from('0\n0\n'))
+    await two.start({}, [three, four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+    expect(segmentsOf(torn).subarray(0, records.length).equals(records)).toBe(true)
+  })
+
   test('waits for the replica that can read them', async () => {
     const { two, three, four, firstEpoch } = await withTwoEpochs()
     tear(two, 1, firstEpoch)

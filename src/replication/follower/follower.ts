@@ -19,6 +19,7 @@ import {
 } from './follower-rules.ts'
 import type { FetchErrorAction, LogRange } from './follower-rules.ts'
 import type { LocalReplica } from '../local-replica.ts'
+import { summarizeLog } from '../vetting/rules.ts'
 
 /** Where a follower's next fetch starts. */
 export interface FetchPosition {
@@ -303,6 +304,13 @@ export class Follower {
     if (initialSyncLeaderId !== null && initialSyncLeaderId !== this.leaderId) {
       await log.truncateFully(log.logStart)
       this.replica.initialSyncLeaderId = null
+    }
+    // Without a leader epoch, the leader cannot tell whether a damaged end agrees with its own log,
+    // and no repair can check what it fetches. So those records are copied again.
+    const { logEnd } = summarizeLog(log)
+    if (logEnd < log.logEnd && log.epochAt(log.logEnd - 1) < 0) {
+      const message = `${this.replica.name} is truncated to offset ${logEnd}: the records after it are damaged, and their leader epoch is unknown`
+      await this.#truncate(message, logEnd, () => this.#truncateOrReset(logEnd))
     }
     // Removes the leader epoch cache entries of epochs in which this node led but appended nothing.
     await log.truncateTo(log.logEnd)

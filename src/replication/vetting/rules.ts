@@ -6,6 +6,7 @@
  * has lost data. So a peer's log is preferred only if it cannot lack a committed record that the
  * local log has.
  */
+import type { PartitionLog } from '../../log/index.ts'
 
 /** The offsets and the last epoch of a replica's log. */
 export interface LogSummary {
@@ -17,6 +18,19 @@ export interface LogSummary {
    * The replica's own high watermark. After a crash it comes from a checkpoint a few seconds old.
    */
   readonly highWatermark: number
+}
+
+/**
+ * The log without any damage at its end. Nothing shows which records and leader epochs such damage
+ * hides. If the log led in place of one that can read them, that one might truncate them.
+ */
+export function summarizeLog(log: PartitionLog): LogSummary {
+  const { logStart } = log
+  let { logEnd } = log
+  for (const { offset, offsetEnd } of log.damage.toReversed())
+    if (offsetEnd >= logEnd) logEnd = Math.max(logStart, Math.min(logEnd, offset))
+  const lastEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1
+  return { lastEpoch, logStart, logEnd, highWatermark: Math.min(log.highWatermark, logEnd) }
 }
 
 /** A summary of another replica's log, and how it relates to this replica's. */
