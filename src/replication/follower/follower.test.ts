@@ -97,6 +97,22 @@ test('a follower copies the whole log from responses that end in a partial batch
   }
 })
 
+test.for([
+  ['damaged', 'busy', 3],
+  ['readable', 'backOff', 4],
+] as const)("a %s end inside a batch of the leader's: %s", async ([end, action, logEnd]) => {
+  const follower = await makeFollower()
+  const { log } = follower.replica
+  const short = buildBatch([{ key: null, value: null, timestampMs: 1 }], {})
+  stampBatch(short, 0, 3, 3)
+  log.appendFollower(Buffer.concat([batches[0]?.buffer as Buffer, short]))
+  const damage = end === 'damaged' ? [{ offset: 3, offsetEnd: 4 }] : []
+  vi.spyOn(log, 'damage', 'get').mockReturnValue(damage as never)
+  expect(take(follower, recordsFrom(4))).toBe(action)
+  await follower.pendingLogOperation
+  expect(log.logEnd).toBe(logEnd)
+})
+
 test('a follower appends nothing from a response with only a partial batch, and retries later', async () => {
   const whole = batches[0]?.buffer as Buffer
   for (const logStart of [0, 1]) {

@@ -307,11 +307,8 @@ export class Follower {
     }
     // Without a leader epoch, the leader cannot tell whether a damaged end agrees with its own log,
     // and no repair can check what it fetches. So those records are copied again.
-    const { logEnd } = summarizeLog(log)
-    if (logEnd < log.logEnd && log.epochAt(log.logEnd - 1) < 0) {
-      const message = `${this.replica.name} is truncated to offset ${logEnd}: the records after it are damaged, and their leader epoch is unknown`
-      await this.#truncate(message, logEnd, () => this.#truncateOrReset(logEnd))
-    }
+    if (this.#endsInDamage && log.epochAt(log.logEnd - 1) < 0)
+      await this.#dropDamagedEnd('their leader epoch is unknown')
     // Removes the leader epoch cache entries of epochs in which this node led but appended nothing.
     await log.truncateTo(log.logEnd)
     this.replica.resetHighWatermark()
@@ -332,6 +329,11 @@ export class Follower {
       const isEmpty = logStart === logEnd
       if (this.#startsInsideFirstBatch(records)) {
         return this.#resetLogToFirstBatch(Buffer.from(records), highWatermark, logStartOffset)
+      }
+      // Where damage ends is a guess, and can lie inside a batch.
+      if (this.#beginsBelowEnd(records) && this.#endsInDamage) {
+        this.#pauseUntil(this.#dropDamagedEnd("they end inside a batch of the leader's"))
+        return 'busy'
       }
       if (!isEmpty && this.#mayMissTombstone(records, highWatermark))
         return this.#copyAgainIfOld(highWatermark)
@@ -497,9 +499,31 @@ export class Follower {
    */
   #startsInsideFirstBatch(records: Buffer): boolean {
     const { logStart, logEnd } = this.replica.log
-    if (logStart !== logEnd || verifyBatch(records, 0, records.length) !== null) return false
-    const offset = readInt64(records, 0)
-    return offset >= 0 && offset < logEnd && this.replica.log.canAppendFollowerAt(offset, records)
+    if (logStart !== logEnd || !this.#beginsBelowEnd(records)) return false
+    return this.replica.log.canAppendFollowerAt(readInt64(records, 0), records)
+  }
+
+  /** True if the first fetched batch is valid, and begins below the local log end. */
+  #beginsBelowEnd(records: Buffer): boolean {
+    const offset = records.length < BATCH_PREFIX_SIZE ? -1 : readInt64(records, 0)
+    const isBelow = offset >= 0 && offset < this.replica.log.logEnd
+    return isBelow && verifyBatch(records, 0, records.length) === null
+  }
+
+  get #endsInDamage(): boolean {
+    const { log } = this.replica
+    return summarizeLog(log).logEnd < log.logEnd
+  }
+
+  /**
+   * Only for damage that no repair can mend. Other damage stays, because it keeps the offsets of
+   * committed records from being used again if this replica is elected.
+   */
+  #dropDamagedEnd(reason: string): Promise<void> {
+    const { log, name } = this.replica
+    const { logEnd } = summarizeLog(log)
+    const message = `${name} is truncated to offset ${logEnd}: the records after it are damaged, and ${reason}`
+    return this.#truncate(message, logEnd, () => this.#truncateOrReset(logEnd))
   }
 
   /**
