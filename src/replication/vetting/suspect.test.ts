@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import { SuspectReplica } from './suspect.ts'
 
@@ -49,4 +49,20 @@ describe.for([
     probe(logEnd)
     expect(decide(logEnd, nowMs + TIMEOUT_MS)).toBe('handOver')
   })
+
+  test('it waits for the longer log if its broker answers no more', () => {
+    const { probe, decide } = elected()
+    probe(33)
+    const kinds = [decide(33, 0), decide(logEnd, 1), decide(logEnd, 1 + TIMEOUT_MS)]
+    expect(kinds).toEqual(['handOver', 'probe', 'withdraw'])
+  })
+})
+
+test('a suspect waits for a longer log whose broker goes down during the handover', () => {
+  const { probe, decide } = elected()
+  probe(33)
+  expect(decide(33, 0)).toBe('handOver')
+  using isActive = vi.spyOn(cluster, 'isActive')
+  isActive.mockImplementation((id) => id === 1)
+  expect(decide(33, TIMEOUT_MS)).toBe('withdraw')
 })

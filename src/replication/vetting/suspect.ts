@@ -81,6 +81,8 @@ export class SuspectReplica {
    */
   #isForcedElection = false
   readonly #probeResults = new Map<number, RecordedProbeResult>()
+  /** The end of each peer's log that was once the best. It outlives the probe results. */
+  readonly #betterLogEnds = new Map<number, number>()
   /**
    * While this replica is withdrawn: the brokers that it waits for, each with its
    * {@link activeBrokerEpoch} at the time of the withdrawal.
@@ -142,10 +144,14 @@ export class SuspectReplica {
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, replicationFactorOf(image)),
     })
+    if (bestPeerLog !== null) this.#betterLogEnds.set(bestPeerLog.nodeId, bestPeerLog.logEnd)
     const unresponsivePeers = this.peersWithoutResult(image, cluster)
     if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {
       return { kind: 'probe' }
     }
+    // A peer that has shown a better log, and is silent now, may have acknowledged records.
+    for (const id of unresponsivePeers)
+      this.highestKnownLogEnd = Math.max(this.highestKnownLogEnd, this.#betterLogEnds.get(id) ?? 0)
     const { logEnd } = bestPeerLog ?? localLog
     const lacksRecords = logEnd < this.highestKnownLogEnd
     if (lacksRecords && !allowsUncleanElection && !this.#isForcedElection) {
