@@ -593,13 +593,16 @@ export class Partitions {
       // An unclean election means that the loss of the missing records was accepted.
       if (image.leaderRecovering) this.#clearLossMarker(partition.replica)
       const listeners = { onCaughtUp: this.#onCaughtUp, onDiskFull: this.#onDiskFull }
-      const env = { clock, telemetry, recopy: this.#recopy }
+      const env = { clock, telemetry, recopy: this.#recopy, markLoss: this.#markLoss }
       const options = { leaderId: leader, leaderEpoch, ...env, ...listeners }
       partition.makeFollower(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }
 
   readonly #recopy = (recopy: Recopy): Promise<boolean> => recopyFromLeader(this.#options, recopy)
+
+  readonly #markLoss = async ({ topic, index }: LocalReplica, offset: number): Promise<void> =>
+    this.#options.logs.get(topic, index)?.markLoss(offset)
 
   readonly #onCaughtUp = (replica: LocalReplica): void => {
     this.#clearLossMarker(replica)

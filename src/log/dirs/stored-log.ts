@@ -320,6 +320,16 @@ export class StoredLog {
     return this.openedLog
   }
 
+  /** Writes the data loss marker, before the open log gives up its records from `offset` on. */
+  markLoss(offset: number): Promise<void> {
+    const { logEnd = 0, durableEnd = 0, highWatermark = 0 } = this.openedLog ?? {}
+    this.logEndBeforeLoss = Math.max(this.logEndBeforeLoss, logEnd)
+    const flushedCommittedEnd = Math.min(durableEnd, highWatermark)
+    if (flushedCommittedEnd > Math.max(offset, this.flushedCommittedEndBeforeLoss))
+      this.flushedCommittedEndBeforeLoss = flushedCommittedEnd
+    return this.#persistDataLossMarker()
+  }
+
   /**
    * Clears {@link logEndBeforeLoss}, because the lost records were replicated again or their loss
    * was accepted.

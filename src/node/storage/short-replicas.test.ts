@@ -39,6 +39,11 @@ async function started(settings: Record<string, string> = {}) {
   return brokers
 }
 
+async function enableElr(node: TestNode): Promise<void> {
+  const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 1 }]
+  await node.ask((to) => to.send(UpdateFeaturesRequest, UpdateFeaturesResponse, { featureUpdates }))
+}
+
 async function fill(leader: TestNode, count = RECORDS): Promise<void> {
   for (let i = 0; i < count; i++) expect(await leader.produce('t')).toBeTypeOf('number')
 }
@@ -129,10 +134,7 @@ describe('the last leader hands over to a replica with all records', () => {
 
   test('with eligible leader replicas, however late the others start', async () => {
     const [two, three, four] = await started()
-    const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 1 }]
-    await two.ask((to) =>
-      to.send(UpdateFeaturesRequest, UpdateFeaturesResponse, { featureUpdates }),
-    )
+    await enableElr(two)
     await fill(two)
     await killAll([two, three, four])
     shorten(two, 2)
@@ -198,6 +200,31 @@ describe('a replica whose last batches are damaged', () => {
     expect(await nextOffset(two, three, four)).toBe(RECORDS)
     expect(segmentsOf(torn).subarray(0, records.length).equals(records)).toBe(true)
   })
+
+  test.each([false, true])(
+    'does not lead before it has copied them (restart: %s)',
+    async (restarts) => {
+      const [two, three, four] = await started()
+      await enableElr(two)
+      await fill(two)
+      await two.pass(FLUSHED_MS)
+      for (const node of [four, three]) await node.stop()
+      tear(three, 0, Buffer.from('0\n0\n'))
+      // The leader dies as soon as the eligible replica has dropped its damaged end.
+      await three.begin()
+      for (let i = 0; i < 50_000 && linesOf(three, 'are damaged, and').length === 0; i++)
+        await three.pass(0.1)
+      two.kill()
+      await three.pass(LONG_MS)
+      if (restarts) await three.stop().then(() => three.start())
+      await three.pass(LONG_MS)
+      expect(imageOn(three)?.leader).toBe(-1)
+      await two.start({}, [four])
+      expect(await nextOffset(two, three, four)).toBe(RECORDS)
+      await three.pass(1_000)
+      expect(three.disk.exists('/a/t-0/highwater.lost')).toBe(false)
+    },
+  )
 
   test('waits for the replica that can read them', async () => {
     const { two, three, four, firstEpoch } = await withTwoEpochs()

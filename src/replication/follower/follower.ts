@@ -5,7 +5,7 @@
  */
 import { assert, readInt64, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
-import { copyToQuarantineDir, isDiskFull, LogError } from '../../log/index.ts'
+import { isDiskFull, LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
@@ -18,6 +18,7 @@ import {
   truncationOffset,
 } from './follower-rules.ts'
 import type { FetchErrorAction, LogRange } from './follower-rules.ts'
+import { truncateAndReport, truncateOrReset, truncateToLeader } from './truncations.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import { summarizeLog } from '../vetting/rules.ts'
 
@@ -62,6 +63,8 @@ export interface FollowerOptions {
   readonly telemetry: Telemetry
   /** Resolves with true if it has succeeded. See recopy-driver.ts. */
   readonly recopy?: (recopy: Recopy) => Promise<boolean>
+  /** Makes it durable that the log loses the records from `offset` on, which may be committed. */
+  readonly markLoss?: (replica: LocalReplica, offset: number) => Promise<void>
   /** Called once, at the first response without records after reaching the high watermark. */
   readonly onCaughtUp?: (replica: LocalReplica) => void
   /** Called each time that a write fails because the disk is full. */
@@ -89,6 +92,7 @@ export class Follower {
   readonly replica: LocalReplica
   readonly leaderId: number
   readonly leaderEpoch: number
+  readonly telemetry: Telemetry
   /**
    * Which batches the follower fsyncs before its next fetch. Each kind has a separate fetcher, so
    * that flushes do not delay the other partitions. The partition's first transaction changes it.
@@ -103,11 +107,11 @@ export class Follower {
   /** The leader's high watermark in the last response; -1 before the first response. */
   #leaderHighWatermark = -1
   readonly #clock: FollowerOptions['clock']
-  readonly #telemetry: Telemetry
   #pendingLogOperation: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
   readonly #onDiskFull: FollowerOptions['onDiskFull']
   readonly #recopy: FollowerOptions['recopy']
+  readonly #markLoss: FollowerOptions['markLoss']
   #recopying: AbortController | null = null
   #recopyCount = 0
   /** The backoff is no pause, because a paused follower cannot repair its leader's damage. */
@@ -128,8 +132,9 @@ export class Follower {
     this.leaderEpoch = options.leaderEpoch
     this.flushKind = flushKindOf(replica)
     this.#clock = options.clock
-    this.#telemetry = options.telemetry
+    this.telemetry = options.telemetry
     this.#recopy = options.recopy
+    this.#markLoss = options.markLoss
     this.#onCaughtUp = options.onCaughtUp
     this.#onDiskFull = options.onDiskFull
     this.#pauseUntil(this.#prepareLog())
@@ -268,7 +273,7 @@ export class Follower {
       const { kind, offset } = action
       const message = `${name} ${kind === 'truncateTo' ? 'is truncated to' : 'is fully truncated and now starts at'} offset ${offset}: the leader has offsets ${leaderRange.logStart} to ${leaderRange.logEnd}, this replica had ${logStart} to ${logEnd}`
       this.#runTruncation(message, offset, () =>
-        kind === 'truncateTo' ? this.#truncateTo(offset) : log.truncateFully(offset),
+        kind === 'truncateTo' ? truncateToLeader(this, offset) : log.truncateFully(offset),
       )
       return 'busy'
     } catch (error) {
@@ -287,7 +292,7 @@ export class Follower {
       this.#loggedErrorCode = errorCode
       const fields = { partition: this.replica.name, leader: this.leaderId }
       const message = `Cannot replicate ${fields.partition}: broker ${fields.leader} returned ${errorName(errorCode)}`
-      this.#telemetry.log('warn', 'replica.fetch.error', message, fields)
+      this.telemetry.log('warn', 'replica.fetch.error', message, fields)
     }
     return action
   }
@@ -391,7 +396,7 @@ export class Follower {
       if (this.replica.commitsOnOneReplica) return this.#replaceRecords(highWatermark)
       const { logStart } = log
       const message = `${name} is copied again from offset ${logStart}: its leader has compacted records that this replica lacks, and may have removed tombstones among them`
-      await this.#truncate(message, logStart, () => log.truncateFully(logStart))
+      await truncateAndReport(this, message, logStart, () => log.truncateFully(logStart))
     }
     this.#pauseUntil(reset())
     return 'busy'
@@ -472,7 +477,7 @@ export class Follower {
   /**
    * Saves the leader's high watermark if compaction has left offset gaps in the fetched batches. A
    * later truncation below that watermark could remove a key's only remaining value: see
-   * `#truncateOrReset`. Call this after appending the batches at `offset`.
+   * `truncateOrReset`. Call this after appending the batches at `offset`.
    */
   #trackCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
     const { replica } = this
@@ -488,7 +493,7 @@ export class Follower {
   #rejectRecords(problem: string): FetcherAction {
     const { name } = this.replica
     const fields = { partition: name, leader: this.leaderId, epoch: this.leaderEpoch }
-    this.#telemetry.log('warn', 'replica.fetch.refused', `${name}: ${problem}`, fields)
+    this.telemetry.log('warn', 'replica.fetch.refused', `${name}: ${problem}`, fields)
     return 'backOff'
   }
 
@@ -517,13 +522,15 @@ export class Follower {
 
   /**
    * Only for damage that no repair can mend. Other damage stays, because it keeps the offsets of
-   * committed records from being used again if this replica is elected.
+   * committed records from being used again if this replica is elected. Here the loss marker takes
+   * that job: the replica may still be elected, and must then be vetted.
    */
-  #dropDamagedEnd(reason: string): Promise<void> {
+  async #dropDamagedEnd(reason: string): Promise<void> {
     const { log, name } = this.replica
     const { logEnd } = summarizeLog(log)
     const message = `${name} is truncated to offset ${logEnd}: the records after it are damaged, and ${reason}`
-    return this.#truncate(message, logEnd, () => this.#truncateOrReset(logEnd))
+    await this.#markLoss?.(this.replica, logEnd)
+    await truncateAndReport(this, message, logEnd, () => truncateOrReset(this.replica, logEnd))
   }
 
   /**
@@ -571,77 +578,13 @@ export class Follower {
     const { logEnd, durableEnd } = log
     const offset = truncationOffset(diverging, log.epochEndOffset(diverging.epoch), logEnd)
     const message = `${name} is truncated to offset ${offset}: its log ended at ${logEnd} (fsynced up to ${durableEnd}), and epoch ${diverging.epoch} ends at ${diverging.endOffset} on the leader`
-    this.#runTruncation(message, offset, () => this.#truncateTo(offset))
+    this.#runTruncation(message, offset, () => truncateToLeader(this, offset))
     return 'busy'
-  }
-
-  #truncateTo(offset: number): Promise<void> {
-    const { logStart, highWatermark } = this.replica.log
-    if (Math.max(offset, logStart) >= highWatermark) return this.#truncateOrReset(offset)
-    return this.#copyToQuarantineDir(offset).then(() => this.#truncateOrReset(offset))
-  }
-
-  /**
-   * Copies the records from `offset` on to a separate `…-stray` directory, from which an operator
-   * can recover them, before they are truncated. They were committed but the leader lacks them, so
-   * this may be their last copy.
-   */
-  async #copyToQuarantineDir(offset: number): Promise<void> {
-    const { log, name, highWatermark } = this.replica
-    const copyResult = await copyToQuarantineDir(log, offset).then(
-      (path) => `They were copied to ${path}`,
-      (error: unknown) => {
-        if (!(error instanceof LogError) || !log.isUsable) throw error
-        return `They cannot be copied: ${error.message}`
-      },
-    )
-    const message = `${name} must truncate its records from offset ${offset} on, although they were committed up to ${highWatermark}: its leader, broker ${this.leaderId}, does not have them. ${copyResult}`
-    this.#telemetry.log('error', 'log.lost', message, { partition: name })
-  }
-
-  /**
-   * Truncates the log to `offset`, or empties it. After an unclean election, the follower may have
-   * to truncate committed records. If compaction has removed the older values of their keys, the
-   * follower would be left with no value for those keys. In that case it empties its log, and
-   * fetches all records from the new leader.
-   */
-  #truncateOrReset(offset: number): Promise<void> {
-    const { log, highWatermarkAtLastCompactedFetch } = this.replica
-    const compactedEnd = Math.max(
-      log.compactionUpperBound,
-      Math.min(highWatermarkAtLastCompactedFetch, log.highWatermark),
-    )
-    if (offset >= compactedEnd) return log.truncateTo(offset)
-    return log.truncateFully(Math.min(offset, log.logStart)).then(() => {
-      this.replica.highWatermarkAtLastCompactedFetch = 0
-    })
   }
 
   /** Pauses fetching while `truncate` runs. */
   #runTruncation(message: string, offset: number, truncate: () => Promise<void>): void {
-    this.#pauseUntil(this.#truncate(message, offset, truncate))
-  }
-
-  /** Logs `message` when `truncate` has succeeded. */
-  #truncate(message: string, offset: number, truncate: () => Promise<void>): Promise<void> {
-    const { replica } = this
-    const { logStart, logEnd, sizeBytes } = replica.log
-    const { highWatermark } = replica
-    return truncate().then(() => {
-      replica.resetHighWatermark()
-      // A new replica only moves its empty log to the leader's start.
-      const hasCut = logStart < logEnd || replica.log.logEnd < logEnd
-      const level = hasCut && offset < highWatermark ? 'warn' : 'info'
-      this.#telemetry.log(level, 'log.truncated', message, {
-        partition: replica.name,
-        leader: this.leaderId,
-        epoch: this.leaderEpoch,
-        offset,
-        records: hasCut ? logEnd - offset : 0,
-        bytes: hasCut ? sizeBytes - replica.log.sizeBytes : 0,
-        highWatermark,
-      })
-    })
+    this.#pauseUntil(truncateAndReport(this, message, offset, truncate))
   }
 
   #pauseUntil(operation: Promise<void>): void {

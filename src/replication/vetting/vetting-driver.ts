@@ -196,8 +196,9 @@ export class Vetting {
     if (leader !== null || partition.leaderEpochWithPossibleLoss === image.leaderEpoch) return true
     const stored = this.#env.logs.get(topic, index)
     const endOffsetBeforeLoss = stored?.logEndBeforeLoss ?? 0
+    // Without its damaged end, which the follower role may be about to drop.
     const isSuspect =
-      log.logEnd < endOffsetBeforeLoss ||
+      (endOffsetBeforeLoss > 0 && summarizeLog(log).logEnd < endOffsetBeforeLoss) ||
       image.leaderRecovering ||
       (this.#suspects.size > 0 && this.#findSuspect(topicId, index) !== undefined)
     if (!isSuspect) {
