@@ -1,5 +1,6 @@
 /** What all clients of a run of the groups profile share. */
 import type { Prng, TopicPartition, Uuid } from '../../src/base/index.ts'
+import { timingOf } from '../../src/liveness/index.ts'
 import type { SendOptions } from '../../src/rpc/index.ts'
 import type { Message } from '../../src/wire/index.ts'
 import type { Reply, SimClient } from '../client.ts'
@@ -76,6 +77,19 @@ export class Scene extends ClusterScene<GroupsProfile> {
     const all = this.cluster.nodes.flatMap(({ running }) => running?.parts.membership.groups ?? [])
     if (all.some((groups) => groups.isLoading(groupId))) return null
     return all.flatMap((groups) => groups.shardStateIfConfirmedLeader(groupId) ?? [])[0] ?? null
+  }
+
+  /**
+   * From when a member may count its session, if a request of `askedMs` is accepted now. A node that
+   * an operator's election has replaced answers until its lease ends, while its successor's timers run.
+   */
+  sessionStartMs(groupId: string, askedMs: number): number {
+    const leasesMs = this.cluster.nodes.flatMap(({ running }) =>
+      running?.parts.membership.groups?.shardStateIfConfirmedLeader(groupId)
+        ? timingOf(running.metadata.settings).leaseMs
+        : [],
+    )
+    return leasesMs.length > 1 ? askedMs - Math.max(...leasesMs) : askedMs
   }
 }
 

@@ -8,7 +8,7 @@ import type { Io } from '../io/index.ts'
 import type { SharePartitionManager } from '../partition-leader/index.ts'
 import type { BrokerWatch, FailureDetector } from '../liveness/index.ts'
 import type { LogManager } from '../log/index.ts'
-import type { MetadataImage } from '../metadata/index.ts'
+import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
@@ -88,6 +88,7 @@ export interface RunningNode {
   readonly metadata: {
     readonly image: MetadataImage
     readonly offsetLast: number
+    readonly settings: BrokerSettings
     onChange(listener: () => void): void
   }
   readonly logs: Pick<LogManager, 'opened' | 'dirs'>

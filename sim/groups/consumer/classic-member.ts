@@ -144,7 +144,8 @@ export class ClassicMember extends Member {
   }
 
   #renew(askedMs: number): void {
-    this.leaseEndMs = askedMs + Math.min(this.plan.sessionMs, this.plan.rebalanceMs) * LEASE_SHARE
+    const startMs = this.caller.scene.sessionStartMs(CONSUMER_GROUP, askedMs)
+    this.leaseEndMs = startMs + Math.min(this.plan.sessionMs, this.plan.rebalanceMs) * LEASE_SHARE
   }
 
   #failed(request: string, errorCode: number): void {

@@ -100,7 +100,7 @@ export abstract class ReconcilingMember<Answer extends Beat> extends Member {
     else this.#isRevoking ||= !isWithin(before, this.#assigned)
     if (!this.#isRevoking) this.#unhurriedMs = askedMs
     this.leaseEndMs = Math.min(
-      askedMs + plan.sessionMs * LEASE_SHARE,
+      caller.scene.sessionStartMs(this.seat.groupId, askedMs) + plan.sessionMs * LEASE_SHARE,
       this.#unhurriedMs + plan.rebalanceMs * LEASE_SHARE,
     )
     this.confirm()

@@ -90,7 +90,7 @@ export class ShareMember {
       throw new Violation('fenced for nothing', `${this.name} gets ${kafka.errorName(errorCode)}`)
     }
     this.#epoch = errorCode === 0 ? memberEpoch : 0
-    this.heardMs = errorCode === 0 ? askedMs : -Infinity
+    this.heardMs = errorCode === 0 ? caller.scene.sessionStartMs(SHARE_GROUP, askedMs) : -Infinity
     if (errorCode === 0 && assignment === null) return answer.heartbeatIntervalMs
     this.assigned = await caller.keysOf(assignment?.topicPartitions ?? [])
     caller.note(
