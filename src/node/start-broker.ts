@@ -230,7 +230,8 @@ function makeBroker(
     image: () => metadata.image,
     settings: () => metadata.settings,
     brokerEpoch: () => lifecycle.epoch,
-    lastUnfencedHeartbeatMs: () => lifecycle.unfencedMs,
+    // An unfenced broker can lose a leadership too, and only the metadata would tell it.
+    lastControllerContactMs: () => Math.min(lifecycle.unfencedMs, quorum.leaderHeardMs),
     alterPartition: (request) => controller.submit(controllerRequests.alterPartition, request),
     assignReplicasToDirs: (request) =>
       controller.submit(controllerRequests.assignReplicasToDirs, request),

@@ -27,6 +27,8 @@ interface BypassEvents {
 }
 
 export class Bypass {
+  /** When the leader last answered the bypass (monotonic). */
+  leaderHeardMs = -Infinity
   readonly #deps: QuorumDeps
   readonly #replica: Replica
   readonly #delivery: Delivery
@@ -92,6 +94,7 @@ export class Bypass {
     const isFromLeader = errorCode === errorCodes.NONE
     const endpoint = isFromLeader ? to : (leaderEndpoint ?? knownEndpoint(state, id))
     this.#leader = { id, epoch: answer.epoch, endpoint }
+    if (isFromLeader) this.leaderHeardMs = this.#deps.clock.monotonicMs()
     return isFromLeader && this.#mayLoad && this.#load(answer, offset)
   }
 

@@ -203,6 +203,11 @@ export class Quorum {
       role.name === 'follower' ? role.leaderHighWatermark : leaderHighWatermark(this.#state)
     return known !== null && this.#delivery.offset >= known
   }
+  /** When the leader last answered a fetch of this node (monotonic); Infinity if this node leads. */
+  get leaderHeardMs(): number {
+    const { role, leaderHeardMs } = this.#state
+    return role.name === 'leader' ? Infinity : Math.max(leaderHeardMs, this.#bypass.leaderHeardMs)
+  }
   /** True while a peer's fetch waits for this node's disk. */
   get isReadingForPeer(): boolean {
     return this.#requests.isReading

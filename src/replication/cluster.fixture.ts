@@ -138,7 +138,7 @@ export class TestBroker {
       image: () => this.image,
       settings: () => settings,
       brokerEpoch: () => this.brokerEpoch,
-      lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
+      lastControllerContactMs: () => io.clock.monotonicMs(),
       alterPartition: (request) => this.#cluster.controller.alterPartition(io, request),
       assignReplicasToDirs: () => Promise.reject(new Error('Nobody wants to know')),
       connectTo: async (id) => {

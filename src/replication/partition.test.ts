@@ -40,7 +40,7 @@ const env: LeaderEnv = {
   lagMsMax: () => 30_000,
   leaseMs: 6_000,
   commitWatch: { add() {} },
-  lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
+  lastControllerContactMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
   submitIsrProposal: () => {},
   onDiskFull: () => {},

@@ -81,7 +81,7 @@ async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
     image: () => image,
     settings: () => settings,
     brokerEpoch: () => 1,
-    lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
+    lastControllerContactMs: () => io.clock.monotonicMs(),
     alterPartition: nobody,
     assignReplicasToDirs,
     connectTo: nobody,

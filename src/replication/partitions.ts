@@ -79,8 +79,8 @@ export interface PartitionsOptions extends Pick<StepAsideEnv, 'sickDiskOf'> {
   settings(): BrokerSettings
   /** The epoch of this broker's registration; -1 until it has registered. */
   brokerEpoch(): number
-  /** When this broker sent the last heartbeat whose response said that it is not fenced. */
-  lastUnfencedHeartbeatMs(): number
+  /** See `LeaseEnv` in leader/lease.ts. */
+  lastControllerContactMs(): number
   /** Sends ISR changes to the controller. */
   alterPartition(request: AlterPartitionRequestData): Promise<AlterPartitionResponseData>
   /** Tells the controller which log dirs hold the replicas. */
@@ -199,7 +199,7 @@ export class Partitions {
       ),
       lagMsMax: () => options.settings().get('replica.lag.time.max.ms'),
       leaseMs: detector.timing.leaseMs,
-      lastUnfencedHeartbeatMs: () => options.lastUnfencedHeartbeatMs(),
+      lastControllerContactMs: () => options.lastControllerContactMs(),
       submitIsrProposal: (leader, proposal) =>
         this.#alterPartitionManager.propose(leader, proposal),
       onDiskFull: this.#onDiskFull,

@@ -7,7 +7,7 @@
  *   existed at a given time if all members fetched from this leader afterwards. It costs one round
  *   trip, and needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
  * - The lease costs no extra request, and bounds how long a replaced leader keeps serving. The
- *   followers' fetches and the controller's heartbeat responses renew it.
+ *   followers' fetches and the controller's responses renew it.
  */
 import type { Clock } from '../../io/index.ts'
 import type { LeaderState } from './leader-state.ts'
@@ -16,16 +16,19 @@ export interface LeaseEnv {
   readonly clock: Clock
   /** How long a lease lasts after its renewal. See `Timing.leaseMs`. */
   readonly leaseMs: number
-  /** When this broker sent the last heartbeat whose response said that it is not fenced. */
-  lastUnfencedHeartbeatMs(): number
+  /**
+   * When this broker sent the last heartbeat whose response said that it is not fenced, or when its
+   * last fetch of the metadata was answered, if that is earlier.
+   */
+  lastControllerContactMs(): number
 }
 
 /**
- * True if the controller has confirmed within `leaseMs` that this broker is unfenced. The leases of
- * all partitions that this broker leads are then valid.
+ * True if the controller has confirmed within `leaseMs` that this broker is unfenced, and has sent
+ * it the metadata. The leases of all partitions that this broker leads are then valid.
  */
 export function hasControllerLease(env: LeaseEnv): boolean {
-  return env.lastUnfencedHeartbeatMs() >= oldestValidRenewalMs(env)
+  return env.lastControllerContactMs() >= oldestValidRenewalMs(env)
 }
 
 function oldestValidRenewalMs(env: LeaseEnv): number {
