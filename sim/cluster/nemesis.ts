@@ -219,6 +219,8 @@ export class Nemesis {
       if (mark === null) continue
       if (!(await isOutOfSync(this.#inspector, witness.id, node.id, mark))) continue
       this.#world.note(`nemesis: node ${node.id} loses its data`)
+      // A late heartbeat would unfence the dead broker, and put it into the ISR of a new topic.
+      this.#world.network.cut((link) => link.touches(node.machine))
       await node.wipe()
       break
     }
