@@ -320,14 +320,18 @@ export class StoredLog {
     return this.openedLog
   }
 
-  /** Writes the data loss marker, before the open log gives up its records from `offset` on. */
-  markLoss(offset: number): Promise<void> {
+  /**
+   * Writes the data loss marker, before the open log gives up its records from `offset` on. Rejects
+   * with LogError if it cannot, and the log must then keep them.
+   */
+  async markLoss(offset: number): Promise<void> {
     const { logEnd = 0, durableEnd = 0, highWatermark = 0 } = this.openedLog ?? {}
     this.logEndBeforeLoss = Math.max(this.logEndBeforeLoss, logEnd)
     const flushedCommittedEnd = Math.min(durableEnd, highWatermark)
     if (flushedCommittedEnd > Math.max(offset, this.flushedCommittedEndBeforeLoss))
       this.flushedCommittedEndBeforeLoss = flushedCommittedEnd
-    return this.#persistDataLossMarker()
+    const error = await this.#persistDataLossMarker()
+    if (error !== null) throw error
   }
 
   /**
@@ -350,23 +354,24 @@ export class StoredLog {
   }
 
   /**
-   * Writes or removes `highwater.lost`. Never rejects: on a full disk, the loss is recorded only in
-   * memory, until this process exits.
+   * Writes or removes `highwater.lost`. Resolves to the error if it cannot, as on a full disk. The
+   * change is then only in memory.
    */
-  #persistDataLossMarker(): Promise<void> {
+  async #persistDataLossMarker(): Promise<LogError | null> {
     // The marker only serves replication, so an embedded log and the metadata log have none.
-    if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog')
-      return this.#dataLossMarkerWrites
-    return (this.#dataLossMarkerWrites = this.#dataLossMarkerWrites
-      .then(() =>
-        writeDataLossMarker(
-          this.parentDir.disk,
-          this.dir,
-          this.logEndBeforeLoss,
-          this.flushedCommittedEndBeforeLoss,
-        ),
-      )
-      .catch((error: unknown) => void this.parentDir.health.handleError(error)))
+    if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog') return null
+    const { disk, health } = this.parentDir
+    return this.withDataLossMarkerLock(() =>
+      writeDataLossMarker(
+        disk,
+        this.dir,
+        this.logEndBeforeLoss,
+        this.flushedCommittedEndBeforeLoss,
+      ).then(
+        () => null,
+        (error: unknown) => health.handleError(error),
+      ),
+    )
   }
 
   /** The offset that the log had reached according to the checkpoints. */

@@ -3,7 +3,8 @@
  *
  * @module-tag ci
  */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { DiskError } from '../../io/index.ts'
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
@@ -225,6 +226,25 @@ describe('a replica whose last batches are damaged', () => {
       expect(three.disk.exists('/a/t-0/highwater.lost')).toBe(false)
     },
   )
+
+  test('keeps them until the disk has room for the loss marker', async () => {
+    const { two, three, four, records } = await withTwoEpochs()
+    tear(three, 0, Buffer.from('0\n0\n'))
+    const everyDisk = Object.getPrototypeOf(three.disk)
+    const rename = everyDisk.renameAsync
+    using full = vi.spyOn(everyDisk, 'renameAsync')
+    full.mockImplementation(async function (from, to) {
+      if (to.endsWith('/highwater.lost')) throw new DiskError('NO_SPACE', 'rename', to)
+      return rename.call(this, from, to)
+    })
+    await two.start({}, [three, four])
+    await two.pass(LONG_MS)
+    expect(linesOf(three, 'are damaged, and')).toEqual([])
+    full.mockRestore()
+    await two.pass(10 * LONG_MS)
+    expect(linesOf(three, 'are damaged, and')).toHaveLength(1)
+    expect(segmentsOf(three).subarray(0, records.length).equals(records)).toBe(true)
+  })
 
   test('waits for the replica that can read them', async () => {
     const { two, three, four, firstEpoch } = await withTwoEpochs()
