@@ -12,13 +12,13 @@ const image = {
 } as unknown as PartitionImage
 const cluster = { isActive: () => true, broker: () => ({ epoch: 7 }) } as unknown as ClusterImage
 
-/** Broker 2 has all that broker 1 has, and more: its log ends at 79. */
-function elected() {
+/** By default broker 2 has all that broker 1 has, and more: its log ends at 79. */
+function elected(peer = {}) {
   const suspect = new SuspectReplica(1)
   suspect.onElected(image, 0)
   const probe = (localLogEnd: number): void => {
     const log = { lastEpoch: 0, logStart: 0, logEnd: 79, highWatermark: 20 }
-    const result = { ...log, commonPrefixEnd: localLogEnd }
+    const result = { ...log, commonPrefixEnd: localLogEnd, ...peer }
     suspect.recordProbeResult(2, { result, brokerEpoch: 7, localLogEnd })
   }
   const decide = (logEnd: number, nowMs: number): string =>
@@ -58,8 +58,12 @@ describe.for([
   })
 })
 
-test('a suspect waits for a longer log whose broker goes down during the handover', () => {
-  const { probe, decide } = elected()
+test.for([
+  ['longer', {}],
+  ['newer, equally long', { lastEpoch: 1, logEnd: 33, commonPrefixEnd: 10 }],
+  ['newer, shorter', { lastEpoch: 1, logEnd: 25, commonPrefixEnd: 10 }],
+] as const)('a suspect waits for a %s log whose broker goes down in the handover', ([, peer]) => {
+  const { probe, decide } = elected(peer)
   probe(33)
   expect(decide(33, 0)).toBe('handOver')
   using isActive = vi.spyOn(cluster, 'isActive')

@@ -81,8 +81,8 @@ export class SuspectReplica {
    */
   #isForcedElection = false
   readonly #probeResults = new Map<number, RecordedProbeResult>()
-  /** The end of each peer's log that was once the best. It outlives the probe results. */
-  readonly #betterLogEnds = new Map<number, number>()
+  /** Each peer's log that was once the best. It outlives the probe results. */
+  readonly #betterLogs = new Map<number, LogSummary>()
   /**
    * While this replica is withdrawn: the brokers that it waits for, each with its
    * {@link activeBrokerEpoch} at the time of the withdrawal.
@@ -144,16 +144,18 @@ export class SuspectReplica {
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, replicationFactorOf(image)),
     })
-    if (bestPeerLog !== null) this.#betterLogEnds.set(bestPeerLog.nodeId, bestPeerLog.logEnd)
+    if (bestPeerLog !== null) this.#betterLogs.set(bestPeerLog.nodeId, bestPeerLog)
     const unresponsivePeers = this.peersWithoutResult(image, cluster)
     if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {
       return { kind: 'probe' }
     }
     // A peer that has shown a better log, and is silent now, may have acknowledged records.
-    for (const id of unresponsivePeers)
-      this.highestKnownLogEnd = Math.max(this.highestKnownLogEnd, this.#betterLogEnds.get(id) ?? 0)
-    const { logEnd } = bestPeerLog ?? localLog
-    const lacksRecords = logEnd < this.highestKnownLogEnd
+    const silentLogs = unresponsivePeers.flatMap((id) => this.#betterLogs.get(id) ?? [])
+    for (const log of silentLogs)
+      this.highestKnownLogEnd = Math.max(this.highestKnownLogEnd, log.logEnd)
+    const { logEnd, lastEpoch } = bestPeerLog ?? localLog
+    const lacksRecords =
+      logEnd < this.highestKnownLogEnd || silentLogs.some((log) => log.lastEpoch > lastEpoch)
     if (lacksRecords && !allowsUncleanElection && !this.#isForcedElection) {
       if (unresponsivePeers.length > 0)
         return { kind: 'withdraw', awaitedBrokers: unresponsivePeers }

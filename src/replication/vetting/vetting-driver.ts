@@ -457,7 +457,7 @@ export class Vetting {
     const reason =
       decision.kind === 'handOver'
         ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over as leader`
-        : `${describeKnownEnd(entry.suspect)}. ${describeWait(decision)}. ${OPERATOR_HINT}`
+        : `${describeKnownEnd(entry.suspect, localLog.logEnd)}. ${describeWait(decision)}. ${OPERATOR_HINT}`
     const message = `This node does not lead ${name}: its log ends at offset ${localLog.logEnd}, but ${reason}`
     if (message === entry.lastMessage) return
     entry.lastMessage = message
@@ -475,7 +475,7 @@ export class Vetting {
 
   /** Logs `partition.shortened`, the event for records lost from the end of a partition. */
   #logDataLoss(partition: string, logEnd: number, suspect: SuspectReplica): void {
-    const message = `${partition} has lost records: the longest available log ends at offset ${logEnd}, but ${describeKnownEnd(suspect)}. New records will reuse the offsets from ${logEnd} onward`
+    const message = `${partition} has lost records: the longest available log ends at offset ${logEnd}, but ${describeKnownEnd(suspect, logEnd)}. New records will reuse the offsets from ${logEnd} onward`
     this.#env.telemetry.log('error', 'partition.shortened', message, { partition, logEnd })
   }
 
@@ -493,7 +493,8 @@ export class Vetting {
   }
 }
 
-function describeKnownEnd({ highestKnownLogEnd }: SuspectReplica): string {
+function describeKnownEnd({ highestKnownLogEnd }: SuspectReplica, logEnd: number): string {
+  if (highestKnownLogEnd <= logEnd) return 'another replica has shown newer records'
   return highestKnownLogEnd === Infinity
     ? 'the partition had reached a higher offset'
     : `the partition had reached ${highestKnownLogEnd}`
