@@ -84,8 +84,8 @@ export const consumerStrategy: FetchStrategy = {
 
 /**
  * True if the partition need not be read again until it changes. That requires the controller
- * lease: a recent heartbeat response which says that this broker is not fenced. Without the lease
- * this broker may be a stale leader at any moment, and every fetch must check for that.
+ * lease: recent answers to this broker's heartbeat, and to its fetch of the metadata. Without the
+ * lease this broker may be a stale leader at any moment, and every fetch must check for that.
  */
 function isUpToDate(
   fetch: FetchState,
