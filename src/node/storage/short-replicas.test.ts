@@ -5,6 +5,7 @@
  */
 import { describe, expect, test, vi } from 'vitest'
 import { DiskError } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
@@ -230,10 +231,10 @@ describe('a replica whose last batches are damaged', () => {
   test('keeps them until the disk has room for the loss marker', async () => {
     const { two, three, four, records } = await withTwoEpochs()
     tear(three, 0, Buffer.from('0\n0\n'))
-    const everyDisk = Object.getPrototypeOf(three.disk)
+    const everyDisk: AsyncDisk = Object.getPrototypeOf(three.disk)
     const rename = everyDisk.renameAsync
     using full = vi.spyOn(everyDisk, 'renameAsync')
-    full.mockImplementation(async function (from, to) {
+    full.mockImplementation(async function (this: AsyncDisk, from, to) {
       if (to.endsWith('/highwater.lost')) throw new DiskError('NO_SPACE', 'rename', to)
       return rename.call(this, from, to)
     })
