@@ -144,6 +144,11 @@ export function isDiskFull({ code, cause }: LogError): boolean {
   return code === 'NO_SPACE' && !(cause instanceof Error && cause.cause instanceof SlowDeviceError)
 }
 
+/** Rethrows any other error. For work that is tried again later, or whose failure does no harm. */
+export function ignoreLogError(error: unknown): undefined {
+  if (!(error instanceof LogError)) throw error
+}
+
 /**
  * Thrown internally when a read finds corrupt bytes. The caller of the read gets a `corrupt` result
  * instead.

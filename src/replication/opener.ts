@@ -6,7 +6,7 @@
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import type { Telemetry, TimeSliceScheduler } from '../io/index.ts'
-import { isDiskFull, LogError } from '../log/index.ts'
+import { ignoreLogError, isDiskFull, LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
 import { isBeingAdded } from './added-replicas.ts'
@@ -132,6 +132,7 @@ export class ReplicaOpener {
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined || !this.#needsOpening(topic, image)) return null
+    // A periodic check retries an open that has failed.
     return this.open(topic, image).catch(ignoreLogError)
   }
 
@@ -179,14 +180,4 @@ function replicaRemovedError({ name }: TopicImage, { index }: PartitionImage): L
     'CLOSED',
     `This node no longer serves a replica of ${partitionName(name, index)}`,
   )
-}
-
-/**
- * Swallows a LogError and rethrows any other error. Use it where the failure is recovered from
- * later: a periodic check retries a failed open or role change, and a stray directory (one that
- * belongs to no assigned replica) whose rename failed is renamed when the next partition of the
- * same name is created.
- */
-export function ignoreLogError(error: unknown): void {
-  if (!(error instanceof LogError)) throw error
 }

@@ -9,6 +9,7 @@ import { TimeSlice, TimeSliceScheduler } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { Probation } from '../liveness/index.ts'
 import type { FailureDetector } from '../liveness/index.ts'
+import { ignoreLogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import { configResourceTypes } from '../metadata/index.ts'
 import type {
@@ -40,7 +41,7 @@ import type {
   AssignReplicasToDirsResponseData,
   AssignReplicasToDirsRequestData,
 } from './messages.ts'
-import { ignoreLogError, ReplicaOpener } from './opener.ts'
+import { ReplicaOpener } from './opener.ts'
 import type { OpenFailure } from './opener.ts'
 import { Partition } from './partition.ts'
 import type { EffectiveTopicConfig } from './policy.ts'
@@ -532,6 +533,7 @@ export class Partitions {
     this.#vetting.onMetadata(topic.id, image)
     if (partition === undefined) {
       const { logs, nodeId } = this.#options
+      // If this fails, creating the log renames the stray.
       logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
       // If the partition has no leader, report this replica's log dir. It may be the only
       // candidate, and the controller cannot elect it while its directory assignment is stale.

@@ -1,11 +1,11 @@
 /** Decides when to tell the controller which log dir holds a replica of this node (KIP-858). */
 import type { Uuid } from '../base/index.ts'
+import { ignoreLogError } from '../log/index.ts'
 import type { LogManager, StoredLog } from '../log/index.ts'
 import { directoryIds, LOG_DIRECTORIES_SINCE } from '../metadata/index.ts'
 import type { AsideCause, MetadataImage, PartitionImage } from '../metadata/index.ts'
 import { AssignmentsManager } from './directories-driver.ts'
 import type { AssignmentsManagerEnv } from './directories-driver.ts'
-import { ignoreLogError } from './opener.ts'
 import type { Partition } from './partition.ts'
 import type { UnsupportedTopics } from './unsupported-topics.ts'
 

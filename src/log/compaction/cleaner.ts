@@ -8,7 +8,7 @@ import { TimeSlice } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { RecordsError } from '../../records/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
-import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
+import { ignoreLogError, LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
 import { segmentAt } from '../log-state.ts'
 import { runCompaction } from '../maintenance.ts'
 import type { CleanerSettings } from '../manager-options.ts'
@@ -145,9 +145,11 @@ export class Cleaner {
       if (timeSlice.isSpent()) await timeSlice.yield()
       if (this.#isStopped) return []
       if (!stored.config.cleanupCompact) continue
+      // The retention task (housekeeping.ts) reports a log that cannot be opened.
       const log = await stored.open().catch(ignoreLogError)
-      const plan = log === null ? null : await this.#planOrSkip(log)
-      if (log === null || plan === null) continue
+      if (log === undefined) continue
+      const plan = await this.#planOrSkip(log)
+      if (plan === null) continue
       scan.dirtyRatio = Math.max(scan.dirtyRatio, plan.dirtyRatio)
       scan.compactionDelayMs = Math.max(scan.compactionDelayMs, plan.compactionDelayMs)
       if (plan.needsCompaction) logsToClean.push({ log, dirtyRatio: plan.dirtyRatio })
@@ -258,13 +260,4 @@ export class Cleaner {
       error instanceof LogError || error instanceof RecordsError ? error.code : error.name
     telemetry.log('warn', 'log.uncleanable', message, { partition, code })
   }
-}
-
-/**
- * The cleaner skips a log that cannot be opened: the retention task (housekeeping.ts) logs that
- * error.
- */
-function ignoreLogError(error: unknown): null {
-  if (!(error instanceof LogError)) throw error
-  return null
 }

@@ -2,7 +2,7 @@ import { partitionName, randomUuid } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError, nextTurn } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
-import { LogError } from '../errors.ts'
+import { ignoreLogError, LogError } from '../errors.ts'
 import { closedError } from '../log-state.ts'
 import { closeLogWithoutFlush, closeLog } from '../maintenance.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
@@ -309,6 +309,7 @@ export class StoredLog {
         const isMarkerCurrent =
           this.logEndBeforeLoss === marker.logEnd &&
           this.flushedCommittedEndBeforeLoss === marker.flushedCommittedEnd
+        // If this fails, the log stays closed, and so its checkpoints go on showing the loss.
         if (!isMarkerCurrent) await this.#persistDataLossMarker()
       },
     })
@@ -330,8 +331,7 @@ export class StoredLog {
     const flushedCommittedEnd = Math.min(durableEnd, highWatermark)
     if (flushedCommittedEnd > Math.max(offset, this.flushedCommittedEndBeforeLoss))
       this.flushedCommittedEndBeforeLoss = flushedCommittedEnd
-    const error = await this.#persistDataLossMarker()
-    if (error !== null) throw error
+    await this.#persistDataLossMarker()
   }
 
   /**
@@ -340,7 +340,8 @@ export class StoredLog {
    */
   clearLossMarker(): void {
     this.logEndBeforeLoss = this.flushedCommittedEndBeforeLoss = 0
-    if (!this.#isClosed) void this.#persistDataLossMarker()
+    // A marker that stays only makes the next process compare the log with its peers again.
+    if (!this.#isClosed) this.#persistDataLossMarker().catch(ignoreLogError)
   }
 
   /**
@@ -353,25 +354,14 @@ export class StoredLog {
     return done
   }
 
-  /**
-   * Writes or removes `highwater.lost`. Resolves to the error if it cannot, as on a full disk. The
-   * change is then only in memory.
-   */
-  async #persistDataLossMarker(): Promise<LogError | null> {
+  /** Writes or removes `highwater.lost`. Rejects with LogError, as on a full disk. */
+  async #persistDataLossMarker(): Promise<void> {
     // The marker only serves replication, so an embedded log and the metadata log have none.
-    if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog') return null
+    if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog') return
     const { disk, health } = this.parentDir
-    return this.withDataLossMarkerLock(() =>
-      writeDataLossMarker(
-        disk,
-        this.dir,
-        this.logEndBeforeLoss,
-        this.flushedCommittedEndBeforeLoss,
-      ).then(
-        () => null,
-        (error: unknown) => health.handleError(error),
-      ),
-    )
+    const write = (): Promise<void> =>
+      writeDataLossMarker(disk, this.dir, this.logEndBeforeLoss, this.flushedCommittedEndBeforeLoss)
+    await this.withDataLossMarkerLock(() => health.withErrorHandling(write))
   }
 
   /** The offset that the log had reached according to the checkpoints. */
@@ -394,6 +384,8 @@ export class StoredLog {
   }
 
   #reportLostRecords(logEnd: number, previousEnd: number): void {
+    // An earlier attempt to open the log has reported it.
+    if (this.logEndBeforeLoss === previousEnd) return
     this.logEndBeforeLoss = previousEnd
     const message = `${this.dir} ends at offset ${logEnd}, but had reached ${previousEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records will reuse the offsets from ${logEnd} on`
     this.parentDir.telemetry.log('warn', 'log.lost', message, {

@@ -6,7 +6,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Disk, DiskFile } from '../../io/index.ts'
-import { LogError } from '../errors.ts'
+import { ignoreLogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import {
   batch,
@@ -86,10 +86,6 @@ const works: Record<string, (log: PartitionLog, mayRead: () => Promise<void>) =>
   'a search for the largest time': (log) => log.offsetOfMaxTimestamp(),
   'a read': (log) =>
     log.read(PER_SEGMENT - 2, { maxBytes: 1, minOneBatch: true, offsetEndMax: Infinity }),
-}
-
-function ignoreLogError(error: unknown): void {
-  if (!(error instanceof LogError)) throw error
 }
 
 async function expectWhole(log: PartitionLog, aborted: unknown[]): Promise<void> {

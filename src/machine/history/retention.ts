@@ -4,7 +4,7 @@
  */
 import { assert, randomUuid } from '../../base/index.ts'
 import { sleep, withProcessKeptAlive } from '../../io/index.ts'
-import { KeyedQueue, LogError } from '../../log/index.ts'
+import { ignoreLogError, KeyedQueue, LogError } from '../../log/index.ts'
 import { keepNothing } from '../encoding/snapshot-data.ts'
 import type { LogEvent, LogIo } from '../log/options.ts'
 import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
@@ -179,7 +179,8 @@ export class Retention {
 
   /**
    * Call it when a full disk has refused a state machine's write. No snapshot falls due then, so
-   * this trims what is no longer held, in the background.
+   * this trims what is no longer held, in the background. If that fails, the next such write tries
+   * again.
    */
   onDiskFull(): void {
     const { clock } = this.storage.io
@@ -495,9 +496,4 @@ export class Retention {
     }
     this.#reported = reported
   }
-}
-
-/** For a trim that nobody has asked for. The next write that finds the disk full tries it again. */
-function ignoreLogError(error: unknown): void {
-  if (!(error instanceof LogError)) throw error
 }

@@ -80,6 +80,17 @@ async function shortened(
   return brokers
 }
 
+/** Until the result is restored, no disk has room for a loss marker. */
+function refuseLossMarkers({ disk }: TestNode) {
+  const everyDisk: AsyncDisk = Object.getPrototypeOf(disk)
+  const rename = everyDisk.renameAsync
+  const spy = vi.spyOn(everyDisk, 'renameAsync')
+  return spy.mockImplementation(async function (this: AsyncDisk, from, to) {
+    if (to.endsWith('/highwater.lost')) throw new DiskError('NO_SPACE', 'rename', to)
+    return rename.call(this, from, to)
+  })
+}
+
 const imageOn = (node: TestNode) => node.running.metadata.image.topics.byName('t')?.partitions[0]
 const linesOf = ({ log }: TestNode, event: string) => log.filter((line) => line.includes(event))
 
@@ -231,13 +242,7 @@ describe('a replica whose last batches are damaged', () => {
   test('keeps them until the disk has room for the loss marker', async () => {
     const { two, three, four, records } = await withTwoEpochs()
     tear(three, 0, Buffer.from('0\n0\n'))
-    const everyDisk: AsyncDisk = Object.getPrototypeOf(three.disk)
-    const rename = everyDisk.renameAsync
-    using full = vi.spyOn(everyDisk, 'renameAsync')
-    full.mockImplementation(async function (this: AsyncDisk, from, to) {
-      if (to.endsWith('/highwater.lost')) throw new DiskError('NO_SPACE', 'rename', to)
-      return rename.call(this, from, to)
-    })
+    using full = refuseLossMarkers(three)
     await two.start({}, [three, four])
     await two.pass(LONG_MS)
     expect(linesOf(three, 'are damaged, and')).toEqual([])
@@ -326,6 +331,26 @@ describe('a replica that knows that it is short', () => {
     await two.electUnclean('t')
     expect(await nextOffset(two, three, four)).toBe(RECORDS - 1)
   })
+
+  test.each(['before', 'after'])(
+    'remembers a loss that it found on a full disk, if it has room again %s a restart',
+    async (when) => {
+      const [two, three, four] = await shortened([3, 2, 1], {}, FLUSHED_MS)
+      using full = refuseLossMarkers(two)
+      await two.start({}, [three, four])
+      await two.pass(LONG_MS)
+      if (when === 'before') full.mockRestore()
+      await two.pass(10 * LONG_MS)
+      expect(linesOf(two, 'it is an older copy')).toHaveLength(1)
+      for (const node of [four, three, two]) await node.stop()
+      full.mockRestore()
+      await two.start({}, [three, four])
+      await two.pass(40_000)
+      expect(imageOn(two)).toMatchObject({ leader: -1 })
+      await two.electUnclean('t')
+      expect(await nextOffset(two, three, four)).toBe(RECORDS - 1)
+    },
+  )
 
   test('goes on by itself once any replica has its files back', async () => {
     const [two, three, four] = await shortened([], {}, FLUSHED_MS)
