@@ -70,11 +70,11 @@ describe('the header page of a journal', () => {
     expect(decodeHeader(encodeHeader(header))).toEqual({ kind: 'header', header })
   })
 
-  test('is rejected if any bit has changed', () => {
+  test('is damaged, and not of another version, if any bit has changed', () => {
     for (let bit = 0; bit < 38 * 8; bit++) {
       const page = encodeHeader({ id, ringBytes: PAGE_BYTES })
       page[bit >> 3] = (page[bit >> 3] as number) ^ (1 << (bit & 7))
-      expect(decodeHeader(page).kind).not.toBe('header')
+      expect(decodeHeader(page).kind).toBe('none')
     }
     expect(decodeHeader(Buffer.alloc(10)).kind).toBe('none')
   })

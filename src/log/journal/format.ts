@@ -17,6 +17,8 @@
  * | 16 | random journal id, which each frame also contains |
  * | 8 | ring size in bytes |
  *
+ * A later version must keep this CRC over the same bytes: it tells a new version from a damaged one.
+ *
  * | bytes | frame |
  * |---|---|
  * | 4 | magic |
@@ -159,11 +161,11 @@ export function decodeHeader(file: Buffer): DecodedHeader {
   const hasMagic =
     file.length >= FILE_FIELDS_END && file.subarray(0, FILE_MAGIC.length).equals(FILE_MAGIC)
   if (!hasMagic) return { kind: 'none' }
-  const version = file.readUInt16BE(FILE_VERSION_AT)
-  if (version !== JOURNAL_VERSION) return { kind: 'version', version }
   if (file.readUInt32BE(FILE_CRC_AT) !== crc32c(file, FILE_VERSION_AT, FILE_FIELDS_END)) {
     return { kind: 'none' }
   }
+  const version = file.readUInt16BE(FILE_VERSION_AT)
+  if (version !== JOURNAL_VERSION) return { kind: 'version', version }
   const ringBytes = readInt64(file, FILE_RING_SIZE_AT)
   return { kind: 'header', header: { id: uuidFromBytes(file, FILE_ID_AT), ringBytes } }
 }

@@ -3,6 +3,7 @@
  * back.
  */
 import { afterEach, describe, expect, test } from 'vitest'
+import { crc32c } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { readRecords, stampBatch } from '../../records/index.ts'
@@ -132,6 +133,11 @@ function cutSegment(path: string, name: string, sizeBytes: number): void {
 
 function sizeOf(path: string, name: string): number {
   return realDisk.stat(segmentOf(path, name))?.sizeBytes ?? -1
+}
+
+function setVersion(journal: Buffer, version: number): void {
+  journal.writeUInt16BE(version, 12)
+  journal.writeUInt32BE(crc32c(journal, 12, 38), 8)
 }
 
 describe('with a journal, a commit', () => {
@@ -402,7 +408,7 @@ test('readJournal shows which frames are needed, and what is wrong with a journa
   })
   file[PAGE_BYTES + 60] = 255
   expect(readJournal(file).problem).toBe('1 frames that were flushed are damaged')
-  file.writeUInt16BE(7, 12)
+  setVersion(file, 7)
   expect(readJournal(file).problem).toBe('found version 7, known is 1')
   file.fill(0, 0, 8)
   expect(readJournal(file).problem).toBe('its first page is damaged')
@@ -436,7 +442,7 @@ describe('at startup', () => {
     await ready(path, 1)
     const copy = crashed(path)
     const journal = realDisk.readFile(journalPath(copy))
-    journal.writeUInt16BE(2, 12)
+    setVersion(journal, 2)
     realDisk.writeFile(journalPath(copy), journal)
     await expect(start(copy)).rejects.toThrow(/found version 2, wanted 1/)
     expect(realDisk.exists(journalPath(copy))).toBe(true)
