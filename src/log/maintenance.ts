@@ -9,6 +9,7 @@
 import { compact } from './compaction/round.ts'
 import type { CompactionRoundOptions, CompactionRoundResult } from './compaction/round.ts'
 import { scrubLog } from './damage/check-segment.ts'
+import { ignoreLogError } from './errors.ts'
 import type { LogError } from './errors.ts'
 import { persistRecoveryPoint, flushForClose } from './flush/log-flush.ts'
 import { closedError, unusableError } from './log-state.ts'
@@ -103,12 +104,24 @@ export async function closeLog({ state: log }: PartitionLog): Promise<void> {
   })
 }
 
-/** Closes the log without flushing. Resolves when nothing touches its directory any more. */
+/**
+ * Closes a log that is deleted or becomes a stray. Resolves when nothing touches its directory any more.
+ * It flushes only the segments that depend on the commit journal, which frees their bytes now: a
+ * power loss can undo a deletion, and a stray can become a replica again.
+ */
 export async function closeLogWithoutFlush({ state: log }: PartitionLog): Promise<void> {
   const { journal, health, writer } = log.env
   log.phase = 'closed'
   rejectFlushWaiters(log, closedError(log.name))
-  await log.lock.run('exclusive', () => {
+  await log.lock.run('exclusive', async () => {
+    const journaled = log.segments.filter(
+      ({ durability: it }) => it.journaledBytes > it.syncedBytes,
+    )
+    if (journaled.length > 0 && health.failure === null) {
+      const syncs = journaled.map((segment) => segment.sync())
+      // A lack of file descriptors must not stop a deletion.
+      await health.awaitAllOrTakeOffline(syncs).catch(ignoreLogError)
+    }
     journal?.forget(log)
     closeFiles(log)
     return health.awaitOrTakeOffline(writer.whenQueueDrained())

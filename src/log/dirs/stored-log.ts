@@ -208,7 +208,7 @@ export class StoredLog {
     return this.#closeWith(closeLog)
   }
 
-  /** Closes without flushing. Resolves when nothing touches the directory any more. */
+  /** Closes without a full flush. Resolves when nothing touches the directory any more. */
   closeWithoutFlush(): Promise<void> {
     return this.#closeWith(closeLogWithoutFlush)
   }

@@ -66,9 +66,13 @@ export class Lives {
     )
   }
 
+  get manager(): LogManager {
+    return present(this.#manager, 'a process runs')
+  }
+
   /** Gives the running process so many more partitions of the topic. */
   addLogs(count: number): Promise<PartitionLog[]> {
-    const manager = present(this.#manager, 'a process runs')
+    const { manager } = this
     const logs = Array.from({ length: count }, (_, index) =>
       manager.openOrCreate('t', index + 1, TOPIC_ID, this.#config),
     )

@@ -13,8 +13,8 @@ test(
   }),
 )
 
-async function withJournal(): Promise<Lives> {
-  const lives = new Lives(1, { hasJournal: true })
+async function withJournal(seed = 1): Promise<Lives> {
+  const lives = new Lives(seed, { hasJournal: true })
   await lives.commit(await lives.open(), 30)
   expect(unflushed(lives.machine.volume, /\.log$/)).not.toEqual([])
   return lives
@@ -50,3 +50,22 @@ test('a segment is flushed before it is deleted, since a power cut can bring it 
   await lives.world.settle(log.deleteRecordsBefore(30))
   expect(segment()).toEqual([])
 })
+
+test("a log's journaled bytes are flushed before it is deleted", async () => {
+  const lives = await withJournal()
+  const segments = unflushedBefore(lives.machine.volume, 'rename', /t-0$/, /\.log$/)
+  await lives.world.settle(lives.manager.delete('t', 0))
+  expect(segments()).toEqual([])
+})
+
+test.for([1, 3, 5, 7])(
+  'a stray keeps its committed records, although the journal reuses their room, seed %i',
+  async (seed) => {
+    const lives = await withJournal(seed)
+    const { manager, world } = lives
+    const [other = expect.unreachable()] = await lives.addLogs(1)
+    await world.settle(manager.markStray(manager.get('t', 0) ?? expect.unreachable()))
+    await lives.commit(other, 200)
+    expect(await lives.survivors()).toEqual({ batches: 30, damage: [] })
+  },
+)
