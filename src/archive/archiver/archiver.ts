@@ -307,10 +307,10 @@ export class Archiver {
 
   /** After a base: deletes what has passed the retention. */
   async #clean(mirror: Mirror): Promise<void> {
-    const { writer, sweep } = mirror
+    const { writer } = mirror
     this.#isCleaning = true
     try {
-      const { points, packs } = await writer.clean((floor) => sweep.noteFloor(floor))
+      const { points, packs } = await writer.clean((floor) => mirror.noteFloor(floor))
       if (points + packs > 0) this.#emit({ kind: 'cleaned', points, packs })
     } catch (error) {
       if (writer === this.#mirror?.writer || error instanceof AssertionError) {

@@ -32,6 +32,8 @@ export class FollowedLog implements Job {
   doubt: string | null = null
   /** Counts the times that extents were dropped for another reason than the log's start. */
   generation = 0
+  /** A part of the copy is as old as the archive's retention. A whole new copy ends that. */
+  isOld = false
   readonly holes: Holes
   readonly #tools: FollowTools
   /** The log's end in the last point. Null until a point has its complete first copy. */
@@ -109,6 +111,7 @@ export class FollowedLog implements Job {
     this.archived = emptyLog(this.archived.start)
     this.holes.fitTo(this.archived)
     this.#renewal = this.#tail = this.#filling = null
+    this.isOld = false
     this.generation++
   }
 
@@ -316,7 +319,7 @@ export class FollowedLog implements Job {
     this.holes.fitTo(this.archived)
     this.holes.noteTried(nowMs)
     this.#currentAtMs = currentAtMs
-    this.#wasUnwatched = false
+    this.#wasUnwatched = this.isOld = false
     this.generation++
     return this.#goOn()
   }

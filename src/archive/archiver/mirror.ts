@@ -2,6 +2,7 @@
 import { AssertionError, inChunksOf } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { BadPack } from '../checking/faults.ts'
+import type { PointBody } from '../format/bodies.ts'
 import { isStampFile, stampFileOf, stampOf, stampsToKeep } from '../format/stamps.ts'
 import { holesOf } from '../point.ts'
 import type { Block, Extent, Gap, Point } from '../point.ts'
@@ -202,6 +203,15 @@ export class Mirror {
     for await (const { log, sizeBytes } of this.#upkeep.moves()) {
       this.#touched.add(log)
       if (mustPause((movedBytes += sizeBytes))) break
+    }
+  }
+
+  /** Takes the oldest base that stays, which shows what has outlived the retention. */
+  noteFloor(floor: PointBody): void {
+    this.sweep.noteFloor(floor)
+    for (const log of this.#logs.values()) {
+      log.isOld ||= log.archived.extents.some(({ pack }) => floor.packs.has(pack))
+      if (log.isOld) this.#upkeep.consider(log)
     }
   }
 

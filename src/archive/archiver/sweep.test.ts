@@ -95,6 +95,46 @@ describe('deleted bytes leave the store in bounded time, although most of their 
   })
 })
 
+describe('a value that compaction has removed leaves the store, although its log does not grow', () => {
+  async function rigWithCompacted(): Promise<{ rig: Rig; compact: () => void }> {
+    const rig = new Rig(1, OPTIONS)
+    rig.source.states = null
+    const people = rig.source.create('compacted', HOUR_MS)
+    people.append(['bob', LARGE])
+    await rig.run(HOUR_MS)
+    people.append(['ada', SECRET])
+    await rig.run(HOUR_MS)
+    people.append(['ada', null])
+    people.append(['eve', 'eve@example.com'])
+    return { rig, compact: () => people.compact(0) }
+  }
+
+  it.for([
+    [0, Infinity],
+    [3 * RETENTION_MS, Infinity],
+    [RETENTION_MS, HOUR_MS],
+  ] as const)('compaction after %d ms, restarts every %d ms', async ([afterMs, restartMs]) => {
+    const { rig, compact } = await rigWithCompacted()
+    await rig.run(HOUR_MS + afterMs)
+    compact()
+    const boundMs = RETENTION_MS + 2 * HOUR_MS + BOUND_MS
+    for (let passedMs = 0; passedMs < boundMs; passedMs += restartMs) {
+      if (passedMs > 0) await rig.restart()
+      await rig.run(Math.min(restartMs, boundMs))
+    }
+    expect(objectsWith(rig, SECRET)).toEqual([])
+    expect((await rig.restored()).get('compacted')).toContain(LARGE)
+    expect(rig.points.filter(({ isExact }) => !isExact)).toEqual([])
+  })
+
+  it('for that, the log is copied once in each retention', async () => {
+    const { rig } = await rigWithCompacted()
+    await rig.run(5 * RETENTION_MS)
+    const packs = rig.points.map(({ logs }) => logs.get('compacted')?.extents[0]?.pack)
+    expect(new Set(packs).size).toBe(5)
+  })
+})
+
 it('a pack that cannot be read holds up no point, and the next sweep takes it', async () => {
   const rig = await rigWithSecret()
   const pack = packOfKept(rig.point)

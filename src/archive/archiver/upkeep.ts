@@ -24,7 +24,9 @@ const RETRY_DELAY_MS = { first: 10_000, max: 6 * 3_600_000 }
 function spanToRecopy(log: FollowedLog, sparsePacks: ReadonlySet<string>): Span | null {
   const { extents, start } = log.archived
   const holeEnd = log.holes.open.at(-1)?.offsetEnd
-  if (holeEnd === undefined && log.tombstoneMs !== null && isRefreshDue(log.archived)) {
+  // Only a new copy lacks what compaction has removed, so one is due also if the log does not grow.
+  const isDue = (log.isOld && extents.length > 0) || isRefreshDue(log.archived)
+  if (holeEnd === undefined && log.tombstoneMs !== null && isDue) {
     return { index: 0, indexEnd: extents.length }
   }
   // Later points must not hold deleted records.
@@ -113,6 +115,7 @@ class Upkeep implements Job {
     const extents = replacing(old.extents, range, fresh)
     const wholeCopyBytes = this.#isWhole ? sizeOf(copy.extents) : old.wholeCopyBytes
     this.#followed.archived = { ...old, extents, wholeCopyBytes }
+    if (this.#isWhole) this.#followed.isOld = false
     return false
   }
 
