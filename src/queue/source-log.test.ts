@@ -1,6 +1,7 @@
 /** A queue whose `topic` is a replicated state machine. */
 import { expect, it } from 'vitest'
 import { createTopic, deleteGroup, deleteTopics } from '../client/admin/index.ts'
+import { TransactionalProducer } from '../client/transactional/index.ts'
 import { fill } from '../replicated/history-suite.fixture.ts'
 import { ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
 import { LIST } from '../replicated/log-world.fixture.ts'
@@ -121,4 +122,23 @@ it(
     await shop.erase({ waitMs: 2_000 })
     expect(shop.log.start).toBe(102)
   }),
+)
+
+it.for([1, 2])("another producer's transaction is no job in a log of version %i", (version) =>
+  inWorld(async (world) => {
+    if (version === 2) await (await openShop(world)).close()
+    const shop = await openShop(world, version === 2 ? V2 : {})
+    const jobs: string[] = []
+    const queue = await work(world, jobs)
+    await shop.commit('a')
+    const client = world.client()
+    const producer = await TransactionalProducer.open(client, 'other')
+    const topic = await client.topic('shop')
+    const records = [{ key: null, value: Buffer.from('"foreign"') }]
+    const offset = { topic: 'shop', partition: 0, metadata: '' }
+    await producer.transact({ topic, codec: 'uncompressed' }, records, offset, Promise.resolve())
+    await shop.commit('b')
+    await queue.idle()
+    expect([jobs, shop.state.items, world.reports]).toEqual([['a', 'b'], ['a', 'b'], []])
+  })(),
 )

@@ -1,5 +1,6 @@
 /** Finds the records that a ShareFetch has acquired, and words their acknowledgement (KIP-932). */
-import { wholeBatches } from '../../records/index.ts'
+import { isTransactional, wholeBatches } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
 import type { ConsumedRecord, RecordSource } from '../record.ts'
 import { batchesOf, isUnreadable } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'
@@ -53,6 +54,8 @@ export interface AcquiredOffset {
   readonly record: ConsumedRecord | null
   /** Of the record's batch; -1 without a record. */
   readonly leaderEpoch: number
+  /** Whether a transaction has written the record. */
+  readonly isTransactional: boolean
   /** Why it may be no gap: a batch of the answer cannot be read. */
   readonly unreadable: Error | null
 }
@@ -65,31 +68,32 @@ export function acquiredOffsets(
   nodeId: number,
 ): AcquiredOffset[] {
   const { acquiredRecords: ranges } = fetched
-  const records = new Map<number, { record: ConsumedRecord; leaderEpoch: number }>()
+  const records = new Map<number, { record: ConsumedRecord; header: BatchHeader }>()
   const bytes = fetched.records ?? Buffer.alloc(0)
   // A broker sends a whole batch even for one record.
   const [first, last] = [ranges[0]?.firstOffset ?? 0, ranges.at(-1)?.lastOffset ?? -1]
   let failure: Error | null = null
   // One by one, so that a damaged batch does not cost the records of those behind it.
-  for (const { position, sizeBytes, leaderEpoch } of wholeBatches(bytes)) {
-    const batch = bytes.subarray(position, position + sizeBytes)
+  for (const header of wholeBatches(bytes)) {
+    const batch = bytes.subarray(header.position, header.position + header.sizeBytes)
     // The broker acquires no aborted records for a group that reads only committed ones.
     const one = { ...fetched, records: batch, abortedTransactions: null }
     try {
       const [read] = batchesOf(one, first, nodeId, last + 1)
-      for (const record of read?.records ?? []) records.set(record.offset, { record, leaderEpoch })
+      for (const record of read?.records ?? []) records.set(record.offset, { record, header })
     } catch (error) {
       if (!isUnreadable(error)) throw error
       failure ??= error as Error
     }
   }
   return Array.from(offsetsOf(ranges), ({ offset, deliveryCount }) => {
-    const { record = null, leaderEpoch = -1 } = records.get(offset) ?? {}
+    const { record = null, header } = records.get(offset) ?? {}
     return {
       offset,
       deliveryCount,
       record,
-      leaderEpoch,
+      leaderEpoch: header?.leaderEpoch ?? -1,
+      isTransactional: header !== undefined && isTransactional(header),
       unreadable: record === null ? failure : null,
     }
   })

@@ -64,13 +64,19 @@ export class SourceLog {
     }
   }
 
-  /** False if no state machine has applied the record, or if it has run. Throws QueueError. */
-  async isJob(record: RecordView, topicId: Uuid): Promise<boolean> {
+  /**
+   * False if the record has run, or if no state machine has applied it. None applies what another
+   * producer has written in a transaction. Throws QueueError.
+   */
+  async isJob(
+    { record, isTransactional }: { record: RecordView; isTransactional: boolean },
+    topicId: Uuid,
+  ): Promise<boolean> {
     const askedAtMs = this.#client.nowMs()
     for (;;) {
       const verdict = await this.#use(async (reader) => {
         const isSameTopic = reader.topicId === topicId
-        if (isSameTopic && (await reader.isUnreadChange(record))) return true
+        if (isSameTopic && !isTransactional && (await reader.isUnreadChange(record))) return true
         const trustedSinceMs = isSameTopic ? askedAtMs - TRUSTED_MS : askedAtMs
         // Nothing is known about a record of a deleted topic, so it runs.
         return reader.openedAtMs >= trustedSinceMs ? !isSameTopic : null

@@ -64,6 +64,7 @@ export interface Delivery {
   readonly record: FetchedRecord
   /** Why the record could not be decoded; null if it could. */
   readonly decodeError: Error | null
+  readonly isTransactional: boolean
   /** 1 at the first delivery, more if a member acquired it before and did not accept it. */
   readonly deliveryCount: number
   /** It was fetched without a free slot, among cancelled jobs, and must not run. */
@@ -431,6 +432,7 @@ export class WorkerShareSession implements JobFetcher {
         partition,
         record,
         decodeError: unreadable,
+        isTransactional: acquired.isTransactional,
         deliveryCount,
         isSurplus: false,
         isLockLost: false,
