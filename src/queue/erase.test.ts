@@ -12,7 +12,10 @@ import type { Queue } from './api.ts'
 import { FinalError } from './errors.ts'
 import { failureOf, inWorld, lettersOf } from './queue-world.fixture.ts'
 import type { QueueWorld } from './queue-world.fixture.ts'
+import { newIdClaim, newJob } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
+import { layoutOf } from './storage/layout.ts'
+import { readSizeLimits } from './storage/setup.ts'
 
 const DELAY_MS = 100_000
 const KEPT = ['delayed 1', 'delayed 2', 'waiting 1', 'waiting 2']
@@ -159,11 +162,26 @@ test(
   }),
 )
 
+const WITHOUT_ROW = ['a generated id', 'the id of a failed add', "another producer's id"] as const
+
+async function addWithoutRow(world: QueueWorld, kind: (typeof WITHOUT_ROW)[number]) {
+  if (kind === 'a generated id') return (await world.open<string>('q')).add('held')
+  const [client, layout] = [world.client(), layoutOf('q')]
+  const { entropy, clock } = client.io
+  await new JobStore(client, layout, await readSizeLimits(client, layout)).add({
+    ...newJob('own', Buffer.from('"held"'), 0),
+    claim: kind === 'the id of a failed add' ? newIdClaim(entropy, 'own', clock.wallMs()) : null,
+  })
+  return 'own'
+}
+
 /** Starts an erasure, and resolves when that has acquired the job 'held'. Its copy waits for `release`. */
-async function holdCopy(world: QueueWorld) {
-  const [queue, eraser] = [await world.open<string>('q'), await world.open<string>('q')]
-  await queue.cancel(await queue.add(MARK))
-  const id = await queue.add('held')
+async function holdCopy(world: QueueWorld, kind: (typeof WITHOUT_ROW)[number] = 'a generated id') {
+  const { client, kill } = world.program()
+  const [queue, eraser] = [await world.open<string>('q'), await world.open<string>('q', {}, client)]
+  const cancelledId = await queue.add(MARK)
+  await queue.cancel(cancelledId)
+  const id = await addWithoutRow(world, kind)
   const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   const requeue = Reflect.get(JobStore.prototype, 'requeue')
   const spy = vi.spyOn(JobStore.prototype, 'requeue').mockImplementation(async function (
@@ -176,30 +194,68 @@ async function holdCopy(world: QueueWorld) {
   onTestFinished(() => spy.mockRestore())
   const erasing = eraser.erase({ waitMs: 300_000 })
   await reached.promise
-  return { queue, id, erasing, release: released.resolve }
+  const killEraser = (): void => (kill(), spy.mockRestore())
+  return { queue, id, cancelledId, erasing, release: released.resolve, killEraser }
 }
 
-test(
-  'cancel finds a job with a generated id that an erasure is copying',
+async function expectOnlyLastRuns(queue: Queue<string>, id: string): Promise<void> {
+  const runs: string[] = []
+  queue.work(({ value }) => void runs.push(value))
+  await queue.add('last')
+  await queue.idle()
+  expect([runs, await queue.cancel(id), await queue.counts()]).toEqual([
+    ['last'],
+    false,
+    { waiting: 0, delayed: 0, dead: 0 },
+  ])
+}
+
+test.for(WITHOUT_ROW)('cancel finds a job with %s that an erasure is copying', (kind) =>
   inWorld(async (world) => {
-    const { queue, id, erasing, release } = await holdCopy(world)
+    const { queue, id, erasing, release } = await holdCopy(world, kind)
     const cancelling = queue.cancel(id)
     await world.sleep(5_000)
     release()
     expect(await cancelling).toBe(true)
     await erasing
-    const runs: string[] = []
-    queue.work(({ value }) => void runs.push(value))
-    await queue.add('last')
-    await queue.idle()
-    expect([runs, await queue.cancel(id)]).toEqual([['last'], false])
+    await expectOnlyLastRuns(queue, id)
+  })(),
+)
+
+test.for(WITHOUT_ROW.flatMap((kind) => [0, 120_000].map((afterMs) => [kind, afterMs] as const)))(
+  'cancel finds a job with %s, %i ms after the erasure that held it was killed',
+  ([kind, afterMs]) =>
+    inWorld(async (world) => {
+      const { queue, id, killEraser } = await holdCopy(world, kind)
+      killEraser()
+      await world.sleep(afterMs)
+      expect(await queue.cancel(id)).toBe(true)
+      await expectOnlyLastRuns(queue, id)
+    })(),
+)
+
+test(
+  'cancel finds a job that a killed worker held, although later ones have finished',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q', { partitions: 1 })
+    const [id, later] = [await queue.add('held'), await queue.add('later')]
+    const { client, kill } = world.program()
+    const other = await world.open<string>('q', {}, client)
+    other.work(({ value }) => (value === 'held' ? new Promise(() => {}) : null), { concurrency: 2 })
+    await world.sleep(10_000)
+    expect(await queue.cancel(id)).toBe(false)
+    kill()
+    await world.sleep(60_000)
+    expect([await queue.cancel(later), await queue.cancel(id)]).toEqual([false, true])
+    await expectOnlyLastRuns(queue, id)
   }),
 )
 
 test(
-  'cancel rejects, and does not say false, if an erasure holds the job for long',
+  'while an erasure holds a job for long, only the cancel of that job rejects',
   inWorld(async (world) => {
-    const { queue, id, erasing, release } = await holdCopy(world)
+    const { queue, id, cancelledId, erasing, release } = await holdCopy(world)
+    expect([await queue.cancel('unknown'), await queue.cancel(cancelledId)]).toEqual([false, false])
     expect(await failureOf(queue.cancel(id))).toMatchObject({ code: 'UNAVAILABLE' })
     release()
     await erasing

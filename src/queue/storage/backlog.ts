@@ -15,7 +15,7 @@ import type { JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
 import type { PartitionOffsetRange } from './pages.ts'
-import { fetchFinishedEndOffset } from './share-state.ts'
+import { fetchShareState } from './share-state.ts'
 
 /** A `waiting` job is due and waits for a worker. A `delayed` one is not due yet. */
 export type JobState = 'waiting' | 'delayed'
@@ -125,17 +125,17 @@ export async function findBacklogs(
         : estimateAcquiredEnd(committed, endsBeforeLagRead?.get(name)?.end)
     const partitionLabel = state === 'waiting' ? partitionName(topicId, partition.partition) : name
     const isEstimate = committed !== undefined && acquiredEnd > committed.offset
-    const finishedEnd =
-      isExact && isEstimate ? await fetchFinishedEndOffset(client, group.group, partition) : null
+    const shareState =
+      isExact && isEstimate ? await fetchShareState(client, group.group, partition) : null
     const unfinishedFrom = Math.max(start, committed?.offset ?? 0)
     return {
       ...partition,
       start,
       unfinishedFrom,
       unfinishedCount: Math.max(0, Math.min(committed?.lag ?? Infinity, end - unfinishedFrom)),
-      isEstimate: isEstimate && finishedEnd === null,
+      isEstimate: isEstimate && shareState === null,
       topicUuid: topicId,
-      from: Math.max(start, acquiredEnd, finishedEnd ?? 0),
+      from: Math.max(start, acquiredEnd, shareState?.finishedEnd ?? 0),
       to: end,
       partitionLabel,
     }

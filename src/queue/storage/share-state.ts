@@ -1,5 +1,5 @@
 /**
- * Reads which records a share group has finished beyond its start offset. Only ReadShareGroupState
+ * Reads what a share group has done with the records beyond its start offset. Only ReadShareGroupState
  * reveals that. It is meant for partition leaders (KIP-932), so it needs the ACL CLUSTER_ACTION.
  */
 import type { TopicPartition } from '../../base/index.ts'
@@ -20,18 +20,22 @@ const AVAILABLE = 0
  */
 const deniedClients = new WeakSet<ClusterClient>()
 
-/**
- * The offset after the last finished record; null if ACLs deny the request. Throws the client's
- * errors.
- */
-export async function fetchFinishedEndOffset(
+interface ShareState {
+  /** The offset after the last finished record. */
+  readonly finishedEnd: number
+  /** The records that a member has acquired and lost. Another may have acquired them since. */
+  readonly released: ReadonlyArray<{ readonly from: number; readonly to: number }>
+}
+
+/** Null if ACLs deny the request. Throws the client's errors. */
+export async function fetchShareState(
   client: ClusterClient,
   groupId: string,
   partition: TopicPartition,
-): Promise<number | null> {
+): Promise<ShareState | null> {
   if (deniedClients.has(client)) return null
   try {
-    return await retry(client, () => readFinishedEnd(client, groupId, partition))
+    return await retry(client, () => readShareState(client, groupId, partition))
   } catch (error) {
     const isDenied =
       error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
@@ -41,11 +45,11 @@ export async function fetchFinishedEndOffset(
   }
 }
 
-async function readFinishedEnd(
+async function readShareState(
   client: ClusterClient,
   groupId: string,
   { topic, partition }: TopicPartition,
-): Promise<number> {
+): Promise<ShareState> {
   const { topicId, partitions } = await client.topic(topic)
   // Apache Kafka requires a leader epoch. The current one fences only former leaders.
   const leaderEpoch = partitions.find((it) => it.partitionIndex === partition)?.leaderEpoch ?? 0
@@ -57,7 +61,14 @@ async function readFinishedEnd(
   const partitionState = results[0]?.partitions[0]
   const { errorCode = -1, errorMessage, startOffset = 0, stateBatches = [] } = partitionState ?? {}
   checkError(errorCode, `read the state of share group '${groupId}'`, errorMessage)
-  return stateBatches
-    .filter(({ deliveryState }) => deliveryState !== AVAILABLE)
-    .reduce((end, { lastOffset }) => Math.max(end, lastOffset + 1), startOffset)
+  return {
+    finishedEnd: stateBatches
+      .filter(({ deliveryState }) => deliveryState !== AVAILABLE)
+      .reduce((end, { lastOffset }) => Math.max(end, lastOffset + 1), startOffset),
+    released: stateBatches
+      .filter(
+        ({ deliveryState, deliveryCount }) => deliveryState === AVAILABLE && deliveryCount > 0,
+      )
+      .map((it) => ({ from: Math.max(it.firstOffset, startOffset), to: it.lastOffset + 1 })),
+  }
 }
