@@ -347,8 +347,11 @@ describe('a consumer in whose session the partitions are idle', () => {
         for (const settle of [() => {}, () => cluster.controller.elect()]) {
           settle()
           await pass(1_200)
-          for (const consumer of [withSession, without, withSession, without]) await consumer.poll()
-          expect(withSession.known).toEqual(without.known)
+          for (const consumer of [withSession, without]) await consumer.poll()
+          const before = new Map(without.known)
+          for (const consumer of [withSession, without]) await consumer.poll()
+          // A follower may join the in-sync set between two polls, and then begins to answer.
+          expect([before, without.known]).toContainEqual(withSession.known)
         }
       }
     },
