@@ -27,7 +27,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   compaction: [2, 8, 60],
   quorum: [10, 100, 2_000],
   embedded: [4, 10, 200],
-  'embedded-store': [2, 10, 300],
+  'embedded-store': [2, 10, 800],
   'replicated-store': [0, 2, 300],
   'store-on-kafka': [0, 2, 100],
 }
