@@ -48,7 +48,8 @@ export interface Store<Tables, Event = unknown> extends AnyStore<Tables, Event> 
   readonly log: Log
   /**
    * Sets where the inbox of a topic goes on, for all instances, and resolves with the new positions. Records
-   * that it goes back over count again. Rejects with LogError INVALID if the store has never read the topic.
+   * that it goes back over count again. Rejects with LogError INVALID if the store has never read the topic,
+   * or if the seek goes back without `ids`.
    */
   seek(topic: string, options: SeekOptions): Promise<InboxPosition[]>
 }

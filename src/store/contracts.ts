@@ -123,6 +123,12 @@ export interface SeekOptions {
   readonly to: 'start' | 'end' | 'none' | Date | number
   /** Default: all. */
   readonly partition?: number | undefined
+  /**
+   * Required if the seek goes back: the ids of the messages that are sent for records that count again. With
+   * 'same' they are those of each record's last run, so a receiver that drops repeats keeps what it has. With
+   * 'new' that receiver acts again: it takes a corrected total, but also pays twice.
+   */
+  readonly ids?: 'same' | 'new' | undefined
 }
 
 /** The offset that an inbox reads next. */

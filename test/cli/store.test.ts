@@ -273,6 +273,16 @@ test(
     expect((await run(`store discard billing mails ${id}`)).code).toBe(0)
     expect(await listed()).toMatch(/mails +1 /)
 
+    for (const flags of ['--to start', '--to start --dry-run'])
+      expect(await seek(flags)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining('--ids same') as string,
+      })
+    expect((await seek('-p 0 --to 2 --ids new')).code).toBe(0)
+    await expect.poll(listed, { timeout: WAIT_MS }).toMatch(/mails +2 /)
+    const mailIds = (await run('store list billing mails')).stdout.match(/-[0-9a-f]{32}/g)
+    expect(new Set(mailIds).size).toBe(2)
+
     await store.close()
     expect((await seek('--to none -p 0')).code).toBe(2)
     await seek('--to none --dry-run')
@@ -284,7 +294,7 @@ test(
 
     await run('topic delete usage')
     await run('topic create usage')
-    expect((await seek('--to start --dry-run')).stdout).toMatch(
+    expect((await seek('--to start --ids same --dry-run')).stdout).toMatch(
       /restored.*3 records would count again/,
     )
   },

@@ -319,7 +319,7 @@ async function countFromTopicToTopic(trial: Trial, world: QueueWorld): Promise<v
     inboxes: { out: (_tx, { value }) => void found.push(String(value)) },
   })
   await world.sleep(20_000)
-  await store.seek('in', { to: new Date(0) })
+  await store.seek('in', { to: new Date(0), ids: 'same' })
   await world.sleep(20_000)
   expect(found).toEqual(['"a"', '"a"'])
 }

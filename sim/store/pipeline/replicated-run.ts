@@ -147,7 +147,7 @@ export class PipelineScenario extends StoreClusterScenario {
     const seek = { partition, offset, isConfirmed: false }
     this.#audit.seek = seek
     const program = this.prng.pick(this.#programs)
-    seek.isConfirmed = (await program.seek({ to: offset, partition })) !== null
+    seek.isConfirmed = (await program.seek({ to: offset, partition, ids: 'same' })) !== null
     if (seek.isConfirmed) this.scene.count('seeks back')
   }
 }

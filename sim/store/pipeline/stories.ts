@@ -154,6 +154,6 @@ async function expectStop(stage: Stage, cause: string, harm: () => Promise<void>
   check(model.applied.length === 0, 'not stopped', `the inbox goes on, despite '${cause}'`)
   // A seek that is repeated would go back over records.
   await deploy(stage, false)
-  await seek(stage, { to: 'start' })
+  await seek(stage, { to: 'start', ids: 'same' })
   await deploy(stage, true)
 }

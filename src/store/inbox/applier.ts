@@ -9,7 +9,7 @@ import type { FetchedRecord } from '../topics.ts'
 import { inTraceOf } from '../tracing.ts'
 import type { OwnTransaction } from '../transaction.ts'
 import type { Cursor } from './cursor.ts'
-import { inboxTable, partitionSubject, positionText } from './format.ts'
+import { inboxTable, originOf, partitionSubject, positionText } from './format.ts'
 import type { InboxSettings } from './settings.ts'
 
 /** A transaction takes no further record once it has this many, or this many bytes. */
@@ -41,11 +41,12 @@ export async function applyRecords(
   const countMax = suspect === undefined ? TAKEN_MAX.count : 1
   let progress: Progress = { steps: [], count: 0, cursor: null, offset: 0 }
 
-  const applyOne = (own: OwnTransaction, partition: number, fetched: FetchedRecord): void => {
-    const { offset, epoch, timestampMs, key, value, headers } = fetched
+  const applyOne = (own: OwnTransaction, cursor: Cursor, fetched: FetchedRecord): void => {
+    const { partition, stored } = cursor
+    const { offset, timestampMs, key, value, headers } = fetched
     const named = headersByName(headers)
     const record = { topic, partition, offset, timestampMs, key, value, headers: named }
-    const origin = `${topic},${partition},${offset},${epoch},${timestampMs}`
+    const origin = originOf(topic, partition, stored, fetched)
     inTraceOf(topic, headers, () => own.lend(origin, (tx) => apply(tx, record)))
   }
   const work = (own: OwnTransaction): void => {
@@ -62,11 +63,11 @@ export async function applyRecords(
         if (record.offset >= end || isFull()) break
         progress.offset = record.offset
         progress.count += 1
-        applyOne(own, partition, record)
+        applyOne(own, cursor, record)
         count += 1
       }
       progress.cursor = null
-      const text = positionText(cursor.stored.topicId, cursor.placeAfter(count))
+      const text = positionText(cursor.stored, cursor.placeAfter(count))
       own.put(table, String(partition), text)
       own.remove(ERRORS_TABLE, partitionSubject(topic, partition))
       progress.steps.push({ cursor, count, text })

@@ -187,7 +187,7 @@ describe('an inbox', { tags: 'ci' }, () => {
         ['log.inbox.stopped'],
         { 'inbox:in:0': expect.stringContaining("seek('in'") as string },
       ])
-      await seekOf(await place.open({ tables: [] }))('in', { to: 'start' })
+      await seekOf(await place.open({ tables: [] }))('in', { to: 'start', ids: 'same' })
       await place.world.sleep(2000)
       expect([appliedIn(store), await storedErrors(store)]).toEqual([expected, {}])
     })(),
@@ -267,7 +267,7 @@ describe('an inbox', { tags: 'ci' }, () => {
         tx.send('mails', 'b', { part: 'p' })
       }
       const store = await openWith(place, 'ab', { ...SENDS_ONLY, inboxes: { in: apply } })
-      expect(await seekOf(store)('in', { to: 1, partition: 0 })).toEqual([
+      expect(await seekOf(store)('in', { to: 1, partition: 0, ids: 'same' })).toEqual([
         { partition: 0, offset: 1 },
       ])
       await place.world.sleep(2000)

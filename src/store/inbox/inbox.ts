@@ -249,8 +249,8 @@ export class Inbox {
     const { partition, stored } = cursor
     // A topic that is restored gets a new id too, and has the records that were applied.
     const advice = isOfPartition
-      ? `as with seek('${name}', { to: 'start', partition: ${partition} }) or 'highwater store seek'`
-      : `with 'highwater store seek' or the call: seek('${name}', { to: 'start' }) if its records are new. If it was restored, that counts them again, and the place is { to: ${stored.offset}, partition: ${partition} }`
+      ? `as with seek('${name}', { to: 'start', partition: ${partition}, ids: 'same' }) or 'highwater store seek'`
+      : `with 'highwater store seek' or the call: seek('${name}', { to: 'start', ids: 'same' }) if its records are new. If it was restored, that counts them again, and the place is { to: ${stored.offset}, partition: ${partition} }`
     const message = `Partition ${partition} of ${label} has stopped, because ${cause}. Say where to go on, ${advice}`
     this.#report(cursor, 'log.inbox.stopped', message)
   }

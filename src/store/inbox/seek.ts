@@ -7,9 +7,18 @@ import { ERRORS_TABLE } from '../format.ts'
 import type { StoreContext } from '../host.ts'
 import type { ServiceContext } from '../problems.ts'
 import type { Place, TopicLayout, Topics } from '../topics.ts'
+import type { OwnTransaction } from '../transaction.ts'
 import type { Transactor } from '../transactor.ts'
 import { isDate, timeOf } from '../values.ts'
-import { droppedText, inboxTable, parsePosition, partitionSubject, positionText } from './format.ts'
+import {
+  droppedText,
+  inboxTable,
+  parsePosition,
+  partitionSubject,
+  positionText,
+  seeksTable,
+} from './format.ts'
+import type { SaltedRange } from './format.ts'
 
 type Context = Pick<ServiceContext, 'name' | 'machine' | 'transactor' | 'io' | 'nowMs'>
 
@@ -49,11 +58,11 @@ export async function addPositions(
       const text = own.get(table, String(partition))
       if (text !== undefined) {
         const known = parsePosition(text)
-        if (known.isDropped) own.put(table, String(partition), positionText(known.topicId, known))
+        if (known.isDropped) own.put(table, String(partition), positionText(known, known))
         continue
       }
       const place = (isNew ? firsts[partition] : undefined) ?? { offset: 0, epoch: -1 }
-      own.put(table, String(partition), positionText(id, place))
+      own.put(table, String(partition), positionText({ topicId: id }, place))
     }
   })
 }
@@ -79,6 +88,38 @@ function drop({ settings }: StoreContext, transactor: Transactor, topic: string,
   })
 }
 
+/** A row of {@link seeksTable}. */
+interface Seeks {
+  /** The furthest position from which a seek has gone back. */
+  readonly end: number
+  readonly salts: readonly SaltedRange[]
+}
+
+/**
+ * Notes a seek in one partition, and returns the salts of all seeks so far. A salt covers only records that
+ * were applied before, so later records keep their ids if an older backup of the store is restored.
+ *
+ * @param salt null keeps the ids of each record's last run
+ */
+function noteSeek(
+  own: OwnTransaction,
+  topic: string,
+  partition: number,
+  offsets: { readonly from: number; readonly to: number },
+  salt: string | null,
+): readonly SaltedRange[] {
+  const text = own.get(seeksTable(topic), String(partition))
+  const known = text === undefined ? { end: 0, salts: [] } : (JSON.parse(text) as Seeks)
+  const [first, end] = [offsets.to, Math.max(known.end, offsets.from)]
+  if (first >= end) return known.salts
+  const salts =
+    salt === null
+      ? known.salts
+      : [...known.salts.filter((it) => it.first < first), { first, end, salt }]
+  own.put(seeksTable(topic), String(partition), JSON.stringify({ end, salts } satisfies Seeks))
+  return salts
+}
+
 /** Rejects with LogError. */
 export async function seek(
   store: StoreContext,
@@ -90,10 +131,13 @@ export async function seek(
   const context = { ...store, transactor, name: topic }
   const action = `seek in the inbox '${topic}'`
   const table = inboxTable(topic)
-  checkOptions(action, options ?? null, { to: true, partition: true })
-  const { to, partition } = options
+  checkOptions(action, options ?? null, { to: true, partition: true, ids: true })
+  const { to, partition, ids } = options
+  if (ids !== undefined && ids !== 'same' && ids !== 'new')
+    throw invalid(action, `ids is ${shown(ids)}, need 'same' or 'new'`)
   if (to === 'none') {
     if (partition !== undefined) throw invalid(action, "'none' is for all partitions")
+    if (ids !== undefined) throw invalid(action, "'none' moves nothing, and takes no ids")
     await drop(store, transactor, topic, action)
     return []
   }
@@ -102,16 +146,16 @@ export async function seek(
     throw invalid(action, 'an offset needs a partition. For a time, pass a Date')
   const isName = to === 'start' || to === 'end'
   if (!isName && !isOffset && !isDate(to)) {
-    const found = typeof to === 'string' ? `'${String(to)}'` : typeof to
     throw invalid(
       action,
-      `to is ${found}, need 'start', 'end', 'none', a Date, or an offset as a number`,
+      `to is ${shown(to)}, need 'start', 'end', 'none', a Date, or an offset as a number`,
     )
   }
   const at = isName ? to : isOffset ? 'start' : timeOf(to, action, 'to')
   await machine.sync()
   if (topics === undefined || !(settings.inboxes.has(topic) || machine.state.tables.has(table)))
     throw invalid(action, `${settings.label} has never read that topic`)
+  const before = new Map(machine.state.tables.get(table)?.from(''))
   const find = async (cluster: Topics) => {
     const layout = await cluster.describe(topic)
     const { id, partitions } = layout
@@ -145,7 +189,26 @@ export async function seek(
     const code = cause.includes('AUTHORIZATION_FAILED') ? 'NOT_ALLOWED' : 'UNAVAILABLE'
     throw new LogError(code, `Cannot ${action}: ${cause}`, error, false)
   })
+  const salt = ids === 'new' ? Buffer.from(store.io.entropy.randomBytes(8)).toString('hex') : null
+  let positions: InboxPosition[] = []
   await transactor.transactOwn((own) => {
+    const moves = found.map((it) => {
+      const text = own.get(table, String(it.partition))
+      const known = text === undefined ? { ...it, topicId: id } : parsePosition(text)
+      let place: Place = it
+      if (it.offset < known.offset && to === 'end') {
+        // The inbox has read on since the end was looked up. Otherwise the topic has lost its end.
+        if (known.topicId === id && text !== before.get(String(it.partition))) place = known
+      } else if (it.offset < known.offset && ids === undefined)
+        throw invalid(
+          action,
+          `partition ${it.partition} goes back from offset ${known.offset} to ${it.offset}, so its records count again. Pass ids: 'same' if receivers should drop their messages as repeats, or ids: 'new' if receivers should act on them again`,
+        )
+      const offsets = { from: known.offset, to: place.offset }
+      const salts = noteSeek(own, topic, it.partition, offsets, salt)
+      const row = positionText({ topicId: id, salts }, place)
+      return { partition: it.partition, offset: place.offset, row }
+    })
     // An earlier topic of this name may have had more partitions.
     const stale =
       partition === undefined ? Array.from(own.from(table), ([key]) => key) : [partition]
@@ -153,7 +216,12 @@ export async function seek(
       own.remove(table, String(key))
       own.remove(ERRORS_TABLE, partitionSubject(topic, key))
     }
-    for (const it of found) own.put(table, String(it.partition), positionText(id, it))
+    for (const it of moves) own.put(table, String(it.partition), it.row)
+    positions = moves.map((it) => ({ partition: it.partition, offset: it.offset }))
   })
-  return found.map((it) => ({ partition: it.partition, offset: it.offset }))
+  return positions
+}
+
+function shown(value: unknown): string {
+  return typeof value === 'string' ? `'${value}'` : typeof value
 }

@@ -1,4 +1,5 @@
 /** `store discard` and `store seek`. Each opens the store as an instance without handlers. */
+import { Option } from 'commander'
 import type { Command } from 'commander'
 import { counted, isoTime, partitionName, someOf } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
@@ -35,7 +36,7 @@ import { directoryOf, refuseRoot } from '../log-argument.ts'
 import { readInCluster, readInDirectory, STORE_HELP } from './read.ts'
 
 type Options = CommonOptions & ConfirmOptions
-type SeekFlags = Options & { readonly to: string; readonly partition?: number }
+type SeekFlags = Options & Omit<SeekOptions, 'to'> & { readonly to: string }
 type Outboxes = Record<string, Outbox<unknown>>
 
 export function register(store: Command): void {
@@ -63,11 +64,17 @@ export function register(store: Command): void {
       'start, end, @time, -1h (an hour ago), with --partition a number, or none for an inbox that no program has any more',
     )
     .option('-p, --partition <number>', 'only this partition', countArgument(0))
+    .addOption(
+      new Option(
+        '--ids <ids>',
+        'required to go back: whether the messages of records that count again have the same ids, which receivers drop as repeats, or new ones, on which they act again',
+      ).choices(['same', 'new']),
+    )
   withConfirmation(withCommon(seekCommand))
     .addHelpText(
       'after',
       `\nIts programs may be running.\n${examples(
-        'highwater store seek billing usage --to start --dry-run',
+        'highwater store seek billing usage --to start --ids new --dry-run',
         'highwater store seek billing usage --partition 2 --to 1201',
         'highwater store seek billing usage --to none',
       )}`,
@@ -159,10 +166,10 @@ function describeMessage(contents: StoreContents, outbox: string, id: string): s
 }
 
 function targetOf(spec: OffsetSpec, options: SeekFlags): SeekOptions {
-  const { partition } = options
-  if (spec.kind === 'start' || spec.kind === 'end') return { to: spec.kind, partition }
-  if (spec.kind === 'time') return { to: new Date(spec.timestampMs), partition }
-  if (spec.kind === 'offset' && partition !== undefined) return { to: spec.offset, partition }
+  const { partition, ids } = options
+  if (spec.kind === 'start' || spec.kind === 'end') return { to: spec.kind, partition, ids }
+  if (spec.kind === 'time') return { to: new Date(spec.timestampMs), partition, ids }
+  if (spec.kind === 'offset' && partition !== undefined) return { to: spec.offset, partition, ids }
   throw new UsageError(
     `Cannot seek to '${options.to}': allowed are start, end, none, a time, or with --partition a number`,
   )
@@ -181,6 +188,8 @@ function neverRead(contents: StoreContents, topic: string): LogError {
 async function drop(client: ClusterClient, name: string, topic: string, options: SeekFlags) {
   if (options.partition !== undefined)
     throw new UsageError("Cannot seek to 'none' with --partition: it is for all partitions")
+  if (options.ids !== undefined)
+    throw new UsageError("Cannot seek to 'none' with --ids: it moves nothing")
   const contents = await readForChange(client, name, options)
   if (contents.positionsIn(topic).size === 0 && !inboxesOf(contents).includes(topic))
     throw neverRead(contents, topic)
@@ -213,10 +222,15 @@ async function seek(
     const [now, isSameTopic] = [known.offset, known.topicId === id]
     if (now === offset) return isSameTopic ? [] : move
     const count = counted(Math.abs(offset - now), 'record')
+    if (offset < now && spec.kind !== 'end' && options.ids === undefined)
+      throw new UsageError(
+        `Cannot seek in the inbox '${topic}': partition ${partition} goes back from offset ${now} to ${offset}, so up to ${count} would count again. Pass --ids same if receivers should drop their messages as repeats, or --ids new if receivers should act on them again`,
+      )
+    const again = `count again, with ${options.ids === 'new' ? 'new' : 'the same'} message ids`
     const from = isSameTopic
       ? `, from ${now}:`
       : `. It was at ${now} in an earlier topic of this name. If this one was restored from that,`
-    return `${move}${from} up to ${count} would ${offset > now ? 'be passed over' : 'count again'}`
+    return `${move}${from} up to ${count} would ${offset > now ? 'be passed over' : again}`
   })
   const loss = { question: 'Move the inbox?', lines, details: { positions: found } }
   if (!(await confirmed(options, () => loss))) return
