@@ -9,13 +9,14 @@
 import { compact } from './compaction/round.ts'
 import type { CompactionRoundOptions, CompactionRoundResult } from './compaction/round.ts'
 import { scrubLog } from './damage/check-segment.ts'
-import { ignoreLogError } from './errors.ts'
-import type { LogError } from './errors.ts'
+import { LogError } from './errors.ts'
+import { retryWithoutDescriptors } from './flush/descriptor-retry.ts'
 import { persistRecoveryPoint, flushForClose } from './flush/log-flush.ts'
 import { closedError, unusableError } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { QuarantineDir } from './recovery/quarantine-dir.ts'
+import type { Segment } from './segments/segment.ts'
 import { deleteExpiredSegments } from './write/retention.ts'
 
 /**
@@ -105,27 +106,42 @@ export async function closeLog({ state: log }: PartitionLog): Promise<void> {
 }
 
 /**
- * Closes a log that is deleted or becomes a stray. Resolves when nothing touches its directory any more.
- * It flushes only the segments that depend on the commit journal, which frees their bytes now: a
- * power loss can undo a deletion, and a stray can become a replica again.
+ * Closes a log that is deleted or becomes a stray. Resolves when nothing touches its directory any
+ * more. Rejects with LogError if the log dir is offline.
  */
 export async function closeLogWithoutFlush({ state: log }: PartitionLog): Promise<void> {
   const { journal, health, writer } = log.env
   log.phase = 'closed'
   rejectFlushWaiters(log, closedError(log.name))
   await log.lock.run('exclusive', async () => {
-    const journaled = log.segments.filter(
-      ({ durability: it }) => it.journaledBytes > it.syncedBytes,
-    )
-    if (journaled.length > 0 && health.failure === null) {
-      const syncs = journaled.map((segment) => segment.sync())
-      // A lack of file descriptors must not stop a deletion.
-      await health.awaitAllOrTakeOffline(syncs).catch(ignoreLogError)
-    }
+    if (health.failure === null && log.segments.some(dependsOnJournal))
+      await syncJournaledSegments(log)
     journal?.forget(log)
     closeFiles(log)
     return health.awaitOrTakeOffline(writer.whenQueueDrained())
   })
+}
+
+/**
+ * Fsyncs the segments that depend on the commit journal, before the journal frees their bytes: a
+ * power loss can undo a deletion, and a stray can become a replica again.
+ *
+ * Waits for a free file descriptor. If none comes back, takes the log dir offline, as a queued write
+ * does. The journal then stays unchanged, and the next startup replays it.
+ */
+async function syncJournaledSegments({ env, segments }: LogState): Promise<void> {
+  const sync = (): Promise<void> =>
+    env.health.awaitAllOrTakeOffline(segments.filter(dependsOnJournal).map((it) => it.sync()))
+  try {
+    await retryWithoutDescriptors(env, sync)
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+    env.health.takeOffline(error)
+  }
+}
+
+function dependsOnJournal({ durability }: Segment): boolean {
+  return durability.journaledBytes > durability.syncedBytes
 }
 
 function closeFiles(log: LogState): void {

@@ -7,8 +7,9 @@ const BACKOFF_MS = 10
 const ATTEMPTS_MAX = 3000
 
 /**
- * Repeats a flush that could not open a file, which is no failed fsync. An embedded log cannot
- * leave that to its caller, who would append the records a second time.
+ * Repeats a flush that could not open a file, which is no failed fsync. It is for flushes
+ * that no caller can repeat: the caller of an embedded log would append the records a second time,
+ * and a log that is deleted or set aside has no later flush.
  */
 export async function retryWithoutDescriptors(
   { clock, writer }: LogDirContext,

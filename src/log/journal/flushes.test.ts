@@ -1,7 +1,10 @@
 /** A journal file is on disk before it counts, and goes only when its records are elsewhere. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { unflushed, unflushedBefore } from '../../world/disk/unflushed.fixture.ts'
+import type { StoredLog } from '../dirs/stored-log.ts'
+import { ignoreLogError } from '../errors.ts'
 import { Lives } from '../flush/processes.fixture.ts'
+import type { LogManager } from '../log-manager.ts'
 import { TOPIC_ID, withScene } from '../moves/moving.fixture.ts'
 import { journalPath, writeEmptyJournal } from './file.ts'
 
@@ -59,13 +62,50 @@ test("a log's journaled bytes are flushed before it is deleted", async () => {
 })
 
 test.for([1, 3, 5, 7])(
-  'a stray keeps its committed records, although the journal reuses their room, seed %i',
+  'a stray keeps its committed records, although the journal reuses their space, seed %i',
   async (seed) => {
     const lives = await withJournal(seed)
     const { manager, world } = lives
     const [other = expect.unreachable()] = await lives.addLogs(1)
-    await world.settle(manager.markStray(manager.get('t', 0) ?? expect.unreachable()))
+    await world.settle(manager.markStray(storedLogOf(manager)))
     await lives.commit(other, 200)
     expect(await lives.survivors()).toEqual({ batches: 30, damage: [] })
   },
 )
+
+describe.for([
+  ['is set aside', ({ manager }: Lives) => manager.markStray(storedLogOf(manager))],
+  ['is deleted', ({ manager }: Lives) => manager.delete('t', 0)],
+] as const)('if the process has no free file descriptor while a log %s', ([, remove]) => {
+  function withoutDescriptors({ machine, manager }: Lives): () => void {
+    storedLogOf(manager).parentDir.writer.files.closeUnused()
+    const effect = { kind: 'fail', code: 'TOO_MANY_FILES' } as const
+    return machine.volume.inject({ operations: ['open'], path: /\.log$/, times: Infinity, effect })
+  }
+
+  test('the log waits for a descriptor, and flushes its journaled bytes', async () => {
+    const lives = await withJournal()
+    const { world, machine, manager } = lives
+    const freeDescriptors = withoutDescriptors(lives)
+    const removal = remove(lives)
+    await world.run({ forMs: 500 })
+    expect(unflushed(machine.volume, /t-0\/.*\.log$/)).not.toEqual([])
+    freeDescriptors()
+    await world.settle(removal)
+    expect(unflushed(machine.volume, /t-0.*\.log$/)).toEqual([])
+    expect(manager.dirs.map(({ failure }) => failure)).toEqual([null])
+  })
+
+  test('and none comes back, the log dir goes offline, and its journal keeps the records', async () => {
+    const lives = await withJournal()
+    const freeDescriptors = withoutDescriptors(lives)
+    await expect(lives.world.settle(remove(lives))).rejects.toMatchObject({ code: 'FAILED' })
+    freeDescriptors()
+    await lives.stop().catch(ignoreLogError)
+    expect(await lives.survivors()).toEqual({ batches: 30, damage: [] })
+  })
+})
+
+function storedLogOf(manager: LogManager): StoredLog {
+  return manager.get('t', 0) ?? expect.unreachable()
+}
