@@ -8,7 +8,7 @@ export const SUBJECTS: Readonly<Record<ProfileName, string>> = {
   cluster: 'sim/cluster src/replication src/controller src/quorum src/metadata src/node src/server',
   transactions:
     'sim/cluster/transactions src/coordinators/transactions src/partition-leader/transactions src/log',
-  disks: 'sim/cluster/disks src/log src/node/storage src/replication/vetting',
+  disks: 'sim/cluster/disks src/log src/node/storage src/replication/log-verification',
   cuts: 'sim/cluster/cuts src/log src/replication src/controller/partitions',
   'transaction-cuts':
     'sim/cluster/cuts src/coordinators/transactions src/partition-leader/transactions src/log',
@@ -20,7 +20,7 @@ export const SUBJECTS: Readonly<Record<ProfileName, string>> = {
   sick: 'sim/cluster/sick src/liveness src/log/disk src/replication',
   slow: 'sim/cluster/slow.ts sim/cluster/stalls.ts src/liveness src/rpc',
   overload: 'sim/overload src/server/admission src/server/connections src/server/fetch',
-  outage: 'sim/outage src/controller/partitions src/replication/vetting',
+  outage: 'sim/outage src/controller/partitions src/replication/log-verification',
   security: 'sim/security src/security',
   requests: 'sim/requests src/protocol src/wire src/server/handlers',
   backup: 'sim/backup src/backup src/archive',

@@ -296,8 +296,8 @@ async function startCore(
     onFailure,
   })
   teardown.push(() => {
-    // The next process must not trust logs that this one has not vetted.
-    if (membership.partitions?.hasPendingLogCompletenessChecks === true)
+    // The next process must not trust logs that this one has not verified.
+    if (membership.partitions?.hasUnverifiedReplicas === true)
       return logs.close({ brokerEpoch: -1 })
     const epoch = membership.lifecycle?.epoch ?? -1
     // If the broker never registered, keep the previous epoch in the clean-shutdown marker. The

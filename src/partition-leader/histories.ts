@@ -14,13 +14,16 @@ import type { BatchedApi, ConnectTo } from './peer-calls.ts'
 /** A client waits meanwhile. This is enough for two nodes to hear of the same election. */
 const PATIENCE_MS = 500
 
-/** After a question in vain, commits ask none for this long: heartbeats queue up behind them. */
+/**
+ * After a request has timed out, offset commits send no other for this long. A member's heartbeats
+ * would queue up behind its waiting commits.
+ */
 const RESPITE_MS = 3_000
 
-/** Two questions in vain that are further apart say nothing about a leader in between. */
+/** If two timeouts are further apart than this, the leader may have been reachable in between. */
 const SILENCE_GAP_MS = 60_000
 
-/** The times of the first and the last question in vain since the last answer. */
+/** When the first and the last request timed out, since the leader's last response. */
 interface Silence {
   readonly firstMs: number
   readonly lastMs: number
@@ -52,10 +55,10 @@ export class PartitionHistories implements Histories {
   }
 
   /**
-   * A replica on this node spares the question, if it knows that the records are committed. If it
+   * A replica on this node spares the request, if it knows that the records are committed. If it
    * only has them and is in sync, it answers for a silent leader.
    */
-  vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null> {
+  validateEpoch(id: PartitionId, offset: number): number | null | Promise<number | null> {
     const found = offset > 0 ? this.#find(id) : undefined
     if (found === undefined) return NO_HISTORY
     const replica = this.#node.partitions.getIfOpen(id.topicId, id.partition)

@@ -22,7 +22,7 @@ export { Partitions } from './partitions.ts'
 export type { EffectiveTopicConfig } from './policy.ts'
 export type { ProduceWaitOutcome, FetchWaiters } from './requests/waiting.ts'
 // A newly elected leader sends these probes to check whether another replica has a better log.
-export { isLogEndProbe } from './vetting/probes.ts'
+export { isLogEndProbe } from './log-verification/probes.ts'
 export { ProducerOrderGuard } from './leader/refused-batches.ts'
 export { awaitsNewLog, wasAddedBetween } from './added-replicas.ts'
 export type { SickDisk } from './step-aside-driver.ts'

@@ -71,10 +71,10 @@ export class Partition {
   /** Resolves when the truncation has finished and the next role has started. */
   #truncation: Promise<void> | null = null
   /**
-   * Set during "vetting": this node was elected leader, but its log may have lost records, so it
-   * compares that log with those of the other replicas before it leads.
+   * Set during log verification: this node was elected leader, but its log may have lost records, so
+   * it compares that log with those of the other replicas before it leads.
    */
-  #vetting: PromiseWithResolvers<void> | null = null
+  #logVerification: PromiseWithResolvers<void> | null = null
 
   constructor(
     log: PartitionLog,
@@ -288,20 +288,20 @@ export class Partition {
 
   /**
    * Call this when this node was elected but its log may have lost records. The partition stays
-   * without a role during vetting, in which this log is compared with those of the other replicas
-   * (see `vetting/`).
+   * without a role during log verification, in which this log is compared with those of the other
+   * replicas (see `log-verification/`).
    */
-  beginLogCompletenessCheck(leaderEpoch: number, topicConfig: EffectiveTopicConfig): void {
+  beginLogVerification(leaderEpoch: number, topicConfig: EffectiveTopicConfig): void {
     this.#updateTopicConfig(topicConfig)
     this.becomeLeaderless(leaderEpoch)
-    this.#vetting ??= Promise.withResolvers()
+    this.#logVerification ??= Promise.withResolvers()
   }
 
   /**
-   * Resolves at the next role change, which ends the vetting. Null unless vetting is in progress.
+   * Resolves at the next role change, which ends the log verification. Null unless one is running.
    */
-  get vetting(): Promise<void> | null {
-    return this.#vetting?.promise ?? null
+  get logVerification(): Promise<void> | null {
+    return this.#logVerification?.promise ?? null
   }
 
   /**
@@ -352,8 +352,8 @@ export class Partition {
     // Clear the roles first: the callbacks of the requests that are completed below read them.
     this.#leader = null
     this.#follower = null
-    this.#vetting?.resolve()
-    this.#vetting = null
+    this.#logVerification?.resolve()
+    this.#logVerification = null
     leader?.resign(leadsNextEpoch)
     follower?.stop()
     return follower?.pendingLogOperation ?? null

@@ -55,8 +55,8 @@ import type { PartitionFetchParams } from './requests/session-partitions.ts'
 import { StepAside } from './step-aside-driver.ts'
 import type { StepAsideEnv } from './step-aside-driver.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
-import { respondToProbe } from './vetting/probes.ts'
-import { Vetting } from './vetting/vetting-driver.ts'
+import { respondToProbe } from './log-verification/probes.ts'
+import { LogVerification } from './log-verification/verification-driver.ts'
 
 /**
  * A refresh applies the latest metadata to one partition. A metadata change is applied to this many
@@ -109,12 +109,12 @@ export class Partitions {
   /** The topics whose configuration this broker does not support, e.g. with tiered storage. */
   readonly #unsupportedTopics: UnsupportedTopics
   /**
-   * The log completeness check ("vetting"), like Raft's election restriction. An elected replica
-   * that may have lost records (a "suspect") does not lead until it has compared its log with those
-   * of the other replicas. If a peer is unreachable, the replica may withdraw from elections: it
-   * asks the controller not to elect it for now.
+   * Log verification, like Raft's election restriction. An elected replica that may have lost
+   * records does not lead until it has compared its log with those of the other replicas. If a peer
+   * is unreachable, the replica may withdraw from elections: it asks the controller not to elect it
+   * for now.
    */
-  readonly #vetting: Vetting
+  readonly #logVerification: LogVerification
   readonly #leaderEnv: LeaderEnv
   /**
    * Prevents a broker that was removed from an ISR from rejoining until it has fetched steadily for
@@ -169,7 +169,7 @@ export class Partitions {
       addPartition: (log, topicId, image) => this.#addPartition(log, topicId, image),
       onDiskFull: (topicId, index) => this.#stepAside.onDiskFull(topicId, index),
     })
-    this.#vetting = new Vetting(options, {
+    this.#logVerification = new LogVerification(options, {
       getWithCurrentRole: (topicId, index) => this.#getWithCurrentRole(topicId, index),
       refreshRole: (topicId, index) => this.#refreshNow(topicId, index),
       clearLossMarker: ({ replica }) => this.#clearLossMarker(replica),
@@ -296,7 +296,7 @@ export class Partitions {
 
   /**
    * Responds to a log end probe: a Fetch by which an elected replica learns this replica's last
-   * epoch and log end. See `vetting/probes.ts`.
+   * epoch and log end. See `log-verification/probes.ts`.
    */
   handleLogEndProbe(probe: PartitionFetchParams): FetchOutcome {
     const { topicId, topic: name, partition: index } = probe
@@ -328,15 +328,15 @@ export class Partitions {
    *   previous registration
    */
   setPreviousShutdown(wasCleanShutdown: boolean): void {
-    this.#vetting.setPreviousShutdown(wasCleanShutdown)
+    this.#logVerification.setPreviousShutdown(wasCleanShutdown)
   }
 
   /**
    * True if an electable replica may have lost records, and has not yet compared its log with the
    * other replicas' logs.
    */
-  get hasPendingLogCompletenessChecks(): boolean {
-    return this.#vetting.hasPendingLogCompletenessChecks
+  get hasUnverifiedReplicas(): boolean {
+    return this.#logVerification.hasUnverifiedReplicas
   }
 
   /**
@@ -345,7 +345,7 @@ export class Partitions {
    * the previous process, which may have had different disks.
    */
   start(image: MetadataImage): void {
-    this.#vetting.start()
+    this.#logVerification.start()
     this.#directories.reportMoves(image)
     this.#markStrayLogs(image.topics)
     this.#schedulePeriodicCheck()
@@ -420,7 +420,7 @@ export class Partitions {
     this.#opener.close()
     this.#periodicCheckTimer?.cancel()
     this.#alterPartitionManager.close()
-    this.#vetting.close()
+    this.#logVerification.close()
     this.#stepAside.close()
     this.#directories.close()
     const closing = Array.from(this.openPartitions(), (partition) => partition.close())
@@ -530,7 +530,7 @@ export class Partitions {
       return
     }
     if (this.#unsupportedTopics.has(topic.name)) return this.#stopUnsupportedReplica(topic, image)
-    this.#vetting.onMetadata(topic.id, image)
+    this.#logVerification.onMetadata(topic.id, image)
     if (partition === undefined) {
       const { logs, nodeId } = this.#options
       // If this fails, creating the log renames the stray.
@@ -539,7 +539,7 @@ export class Partitions {
       // candidate, and the controller cannot elect it while its directory assignment is stale.
       const isCandidate = image.leader < 0 && !awaitsNewLog(image, nodeId)
       const storedLog = isCandidate ? logs.get(topic.name, image.index) : null
-      if (storedLog !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
+      if (storedLog !== null && !this.#logVerification.isWithdrawn(topic.id, image.index))
         this.#directories.reportIfChanged(topic.id, storedLog.logDir, image, () =>
           storedLog.belongsTo(topic.id),
         )
@@ -583,13 +583,13 @@ export class Partitions {
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
     const staysAside = this.#stepAside.staysAside(partition.topic, image)
-    if (!staysAside && !this.#vetting.isWithdrawn(partition.topicId, image.index)) {
+    if (!staysAside && !this.#logVerification.isWithdrawn(partition.topicId, image.index)) {
       this.#directories.reportIfChanged(partition.topicId, partition.log.logDir, image)
     }
     if (leader === nodeId) {
-      if (this.#vetting.mayLead(partition, image))
+      if (this.#logVerification.mayLead(partition, image))
         partition.makeLeader(image, policy, this.#leaderEnv)
-      else partition.beginLogCompletenessCheck(leaderEpoch, policy)
+      else partition.beginLogVerification(leaderEpoch, policy)
     } else if (leader < 0) partition.becomeLeaderless(leaderEpoch)
     else {
       // An unclean election means that the loss of the missing records was accepted.
@@ -608,7 +608,7 @@ export class Partitions {
 
   readonly #onCaughtUp = (replica: LocalReplica): void => {
     this.#clearLossMarker(replica)
-    this.#vetting.clearSuspect(replica.topicId, replica.index)
+    this.#logVerification.forgetReplica(replica.topicId, replica.index)
   }
 
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
@@ -665,7 +665,7 @@ export class Partitions {
     partitions?.delete(index)
     if (partition !== undefined) this.#stalePartitions.delete(partition)
     this.#opener.cancel(topic, index)
-    this.#vetting.clearSuspect(topic.id, index)
+    this.#logVerification.forgetReplica(topic.id, index)
     this.#stepAside.onReplicaRemoved(topic.id, index)
     void partition?.close()
     return partition

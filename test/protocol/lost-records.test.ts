@@ -423,7 +423,7 @@ describe('while a leader does not answer', () => {
         using questions = vi.spyOn(PeerCalls.prototype, 'ask')
         mark.mockReturnValue(4)
         questions.mockResolvedValue(null)
-        using epochs = vi.spyOn(PartitionHistories.prototype, 'vouchFor')
+        using epochs = vi.spyOn(PartitionHistories.prototype, 'validateEpoch')
         // The first waits for the leader, and the others do not ask.
         for (const offset of [9, 10, 15]) await member.commit(offset)
         // Out of sync, it may hold other records than those that a client has read.

@@ -11,8 +11,7 @@ export function isEveryCopyIntact({ nodes }: Pick<Cluster, 'nodes'>): boolean {
   if (running.length < nodes.length || nodes.some(({ isHeld }) => isHeld)) return false
   return running.every(({ metadata, logs, parts }) => {
     const isSound = logs.dirs.every(({ failure }) => failure === null)
-    if (!isSound || parts.membership.partitions?.hasPendingLogCompletenessChecks !== false)
-      return false
+    if (!isSound || parts.membership.partitions?.hasUnverifiedReplicas !== false) return false
     return [...metadata.image.topics].every(({ id, partitions }) =>
       partitions.every(({ index, replicas, leader, isr }) => {
         const replicaOn = (nodeId: number) =>

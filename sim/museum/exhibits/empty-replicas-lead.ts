@@ -10,7 +10,7 @@ export const emptyReplicasLead: Exhibit = {
   seeds: 10,
   patches: [
     {
-      file: 'src/replication/vetting/suspect.ts',
+      file: 'src/replication/log-verification/unverified-replica.ts',
       find: "if (logEnd < input.flushedCommittedEndBeforeLoss) return { kind: 'awaitOperator' }",
       replace: '',
     },

@@ -12,9 +12,9 @@ export const shortReplicaLeads: Exhibit = {
   seeds: 20,
   patches: [
     {
-      file: 'src/replication/vetting/vetting-driver.ts',
-      find: 'if (!isSuspect) {',
-      replace: 'if (isSuspect) this.clearSuspect(topicId, index)\n    if (image.leader >= 0) {',
+      file: 'src/replication/log-verification/verification-driver.ts',
+      find: 'if (!isUnverified) {',
+      replace: 'if (isUnverified) this.forgetReplica(topicId, index)\n    if (image.leader >= 0) {',
     },
   ],
 }

@@ -164,10 +164,10 @@ export class FakeLog implements ShardLog {
   }
 }
 
-/** Partitions that vouch for no position, so that each is taken as it is. */
+/** Partitions that validate no epoch, so that each position is taken as it is. */
 export const NO_HISTORIES: Histories = {
   epochOf: () => 0,
-  vouchFor: () => NO_HISTORY,
+  validateEpoch: () => NO_HISTORY,
   endOf: () => Promise.resolve(Infinity),
   recallEndOf: () => undefined,
   isSilent: () => false,

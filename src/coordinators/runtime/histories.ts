@@ -28,10 +28,11 @@ export interface Histories {
   /** The partition's leader epoch in this node's metadata; {@link NO_HISTORY} if it is unknown. */
   epochOf(id: PartitionId): number
   /**
-   * The history epoch for a position that is about to be stored. {@link NO_HISTORY} if the log does
-   * not reach it: then it counts no records that were read, and means what its author meant.
+   * Checks that the partition's log reaches a position that is about to be stored, and returns the
+   * leader epoch in which it does: the position's history epoch. Returns {@link NO_HISTORY} if the log
+   * does not reach the position. Somebody has then set it on purpose, and it is stored as it is.
    */
-  vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null>
+  validateEpoch(id: PartitionId, offset: number): number | null | Promise<number | null>
   /**
    * Where the records of epochs after `epoch` begin, or else the log end. Infinity if the metadata
    * does not know that epoch, and while the topic is being restored.
@@ -44,29 +45,33 @@ export interface Histories {
    * anything. That leader may have lost records since, so no consumer may start from this.
    */
   recallEndOf(id: PartitionId, epoch: number): number | undefined
-  /** True for a few seconds after a question in vain. {@link vouchFor} asks none then. */
+  /**
+   * True for a few seconds after a request to the partition's leader has timed out.
+   * {@link validateEpoch} sends no request during that time.
+   */
   isSilent(id: PartitionId): boolean
-  /** For how long the questions about the partition have gone unanswered, in its leader epoch. */
+  /** For how long all requests to the partition's leader have timed out, in its leader epoch. */
   silenceMsOf(id: PartitionId): number
 }
 
 /**
  * How long a request waits for a silent leader if only that can tell its epoch: enough for a stall to
- * end, or to cause an election. Each question takes half a second, and none if there is no leader.
+ * end, or to cause an election. Each request times out after half a second, or at once if there is no
+ * leader.
  */
 const DOUBT_WAIT_MS = 4_000
-const DOUBT_QUESTIONS_MAX = 8
+const DOUBT_REQUESTS_MAX = 8
 
-/** As {@link Histories.vouchFor}, for a leader that has been silent. */
+/** As {@link Histories.validateEpoch}, for a leader that has been silent. */
 export async function waitForLeader(
   histories: Histories,
   id: PartitionId,
   offset: number,
 ): Promise<number | null> {
-  for (let count = 0; count < DOUBT_QUESTIONS_MAX; count++) {
+  for (let count = 0; count < DOUBT_REQUESTS_MAX; count++) {
     if (histories.isSilent(id) && histories.silenceMsOf(id) >= DOUBT_WAIT_MS) break
     const hasAnswered = (await histories.endOf(id, histories.epochOf(id))) !== null
-    const epoch = hasAnswered ? await histories.vouchFor(id, offset) : null
+    const epoch = hasAnswered ? await histories.validateEpoch(id, offset) : null
     if (epoch !== null) return epoch
   }
   return null

@@ -110,7 +110,7 @@ const replace = stateRequest(
 const initialize: StateRequest<Initialize, StateResult> = Object.assign(
   async (coordinator: ShareCoordinator, call: Initialize) => {
     const { histories } = coordinator.options
-    const told = histories.vouchFor(call, call.startOffset)
+    const told = histories.validateEpoch(call, call.startOffset)
     const historyEpoch =
       (told instanceof Promise ? await told : told) ??
       (await waitForLeader(histories, call, call.startOffset)) ??

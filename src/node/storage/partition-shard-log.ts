@@ -25,8 +25,8 @@ export class PartitionShardLog implements ShardLog {
   async open(): Promise<void> {
     try {
       this.#opened ??= await this.#open()
-      const { vetting } = this.#opened
-      if (vetting !== null) await vetting
+      const { logVerification } = this.#opened
+      if (logVerification !== null) await logVerification
     } catch (error) {
       throw storageError(error)
     }

@@ -20,7 +20,7 @@ import {
 import type { FetchErrorAction, LogRange } from './follower-rules.ts'
 import { truncateAndReport, truncateOrReset, truncateToLeader } from './truncations.ts'
 import type { LocalReplica } from '../local-replica.ts'
-import { summarizeLog } from '../vetting/rules.ts'
+import { summarizeLog } from '../log-verification/log-comparison.ts'
 
 /** Where a follower's next fetch starts. */
 export interface FetchPosition {
@@ -523,7 +523,7 @@ export class Follower {
   /**
    * Only for damage that no repair can mend. Other damage stays, because it keeps the offsets of
    * committed records from being used again if this replica is elected. Here the loss marker takes
-   * that job: the replica may still be elected, and must then be vetted.
+   * that job: the replica may still be elected, and must then verify its log.
    */
   async #dropDamagedEnd(reason: string): Promise<void> {
     const { log, name } = this.replica

@@ -13,8 +13,8 @@ import { findGroup } from '../kind.ts'
 import type { CallContext, GroupCoordinator, GroupStep } from '../kind.ts'
 import { offsetCommitRecord } from '../records.ts'
 import { routed } from '../request.ts'
-import { historyEpochOf, vouchFor } from './history.ts'
-import type { Vouched } from './history.ts'
+import { historyEpochOf, validateEpoch } from './history.ts'
+import type { ValidatedEpoch } from './history.ts'
 import { awaitsFetch, checkReplacedPositions } from './stale-members.ts'
 import type { StoredOffset } from './stored.ts'
 
@@ -30,7 +30,7 @@ type TxnOffsetCommit = Decoded<typeof TxnOffsetCommitRequest>
 type Topic = OffsetCommit['topics'][number]
 
 /** By {@link keyOf}. */
-type Vouchers = ReadonlyMap<string, Vouched>
+type ValidatedEpochs = ReadonlyMap<string, ValidatedEpoch>
 
 /** `refusal` is the error from the topic lookup, or 0. */
 type CommittingPartition = Topic['partitions'][number] & { readonly refusal: number }
@@ -51,16 +51,17 @@ interface Committing {
   readonly apiVersion: number
   /** A non-member commits for topics that are being restored, which no member can be reading. */
   readonly isRestore?: boolean
-  readonly vouchers?: Vouchers | undefined
+  readonly validatedEpochs?: ValidatedEpochs | undefined
 }
 
 export const offsetCommit = routed(
   OffsetCommitApi,
   async (groups, call, { apiVersion, scheduler }) => {
     const isMember = call.generationIdOrMemberEpoch >= 0
-    const vouchers = prepare(groups, call, apiVersion >= TOPIC_IDS_SINCE, isMember)
-    if (!(vouchers instanceof Promise)) return commit(groups, call, apiVersion, null, vouchers)
-    const known = await vouchers
+    const validatedEpochs = prepare(groups, call, apiVersion >= TOPIC_IDS_SINCE, isMember)
+    if (!(validatedEpochs instanceof Promise))
+      return commit(groups, call, apiVersion, null, validatedEpochs)
+    const known = await validatedEpochs
     const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
     // One response of a leader ends the wait of hundreds of commits. Together they would block the
     // event loop, and with it the replication that each of them then waits for.
@@ -73,7 +74,7 @@ export function lookUpTxnOffsetEpochs(
   groups: GroupCoordinator,
   call: TxnOffsetCommit,
   { apiVersion }: CallContext,
-): Vouchers | Promise<Vouchers> {
+): ValidatedEpochs | Promise<ValidatedEpochs> {
   return prepare(groups, call, apiVersion >= TXN_TOPIC_IDS_SINCE, true)
 }
 
@@ -82,13 +83,13 @@ export function txnOffsetCommit(
   groups: GroupCoordinator,
   call: TxnOffsetCommit,
   { apiVersion }: CallContext,
-  vouchers?: Vouchers,
+  validatedEpochs?: ValidatedEpochs,
 ): Promise<CommitAnswer> {
   const { producerId, producerEpoch } = call
   // The version of OffsetCommit that names topics in the same way and has the same errors.
   const likeVersion = apiVersion >= TXN_TOPIC_IDS_SINCE ? TOPIC_IDS_SINCE : 8
   const producer = { producerId, producerEpoch }
-  return commit(groups, { ...call, retentionTimeMs: -1 }, likeVersion, producer, vouchers)
+  return commit(groups, { ...call, retentionTimeMs: -1 }, likeVersion, producer, validatedEpochs)
 }
 
 /**
@@ -100,21 +101,23 @@ function prepare(
   call: Pick<OffsetCommit, 'groupId' | 'topics'>,
   isById: boolean,
   isConsumer: boolean,
-): Vouchers | Promise<Vouchers> {
+): ValidatedEpochs | Promise<ValidatedEpochs> {
   const known = groups.options.topics()
   const topics = call.topics.map((topic) => lookUp(known, topic, isById))
   const checking = isConsumer ? checkReplacedPositions(groups, call.groupId, topics) : null
-  const vouchers = vouchForAll(groups, call.groupId, topics, isConsumer)
-  return checking === null ? vouchers : Promise.all([vouchers, checking]).then(([all]) => all)
+  const validatedEpochs = validateEpochs(groups, call.groupId, topics, isConsumer)
+  return checking === null
+    ? validatedEpochs
+    : Promise.all([validatedEpochs, checking]).then(([all]) => all)
 }
 
-function vouchForAll(
+function validateEpochs(
   groups: GroupCoordinator,
   groupId: string,
   topics: readonly CommittingTopic[],
   isConsumer: boolean,
-): Vouchers | Promise<Vouchers> {
-  const vouchers = new Map<string, Vouched>()
+): ValidatedEpochs | Promise<ValidatedEpochs> {
+  const validatedEpochs = new Map<string, ValidatedEpoch>()
   const questions: Array<Promise<unknown>> = []
   const state = groups.shardStateIfConfirmedLeader(groupId)
   for (const { name, topicId, partitions } of topics) {
@@ -122,13 +125,21 @@ function vouchForAll(
       if (one.refusal !== 0) continue
       const id = { topicId, partition: one.partitionIndex }
       const before = state && state.offsets.committed.get(groupId)?.get(name)?.get(id.partition)
-      const vouched = vouchFor(groups.options.histories, id, positionOf(one), isConsumer, before)
-      const note = (known: Vouched) => vouchers.set(keyOf(topicId, one), known)
-      if (vouched instanceof Promise) questions.push(vouched.then(note))
-      else note(vouched)
+      const validated = validateEpoch(
+        groups.options.histories,
+        id,
+        positionOf(one),
+        isConsumer,
+        before,
+      )
+      const note = (known: ValidatedEpoch) => validatedEpochs.set(keyOf(topicId, one), known)
+      if (validated instanceof Promise) questions.push(validated.then(note))
+      else note(validated)
     }
   }
-  return questions.length === 0 ? vouchers : Promise.all(questions).then(() => vouchers)
+  return questions.length === 0
+    ? validatedEpochs
+    : Promise.all(questions).then(() => validatedEpochs)
 }
 
 /** A request may name a partition twice, with different offsets. */
@@ -145,7 +156,7 @@ async function commit(
   call: OffsetCommit,
   apiVersion: number,
   producer: RecordsProducer | null,
-  vouchers: Vouchers | undefined,
+  validatedEpochs: ValidatedEpochs | undefined,
 ): Promise<CommitAnswer> {
   const known = groups.options.topics()
   const topics = call.topics.map((topic) => lookUp(known, topic, apiVersion >= TOPIC_IDS_SINCE))
@@ -157,7 +168,8 @@ async function commit(
     topics.every(({ name }) => groups.options.isRestoring?.(name) === true)
   const outcome = await groups.handle<CommitAnswer>(
     call.groupId,
-    (step, id) => onCommit(step, id, { call, topics, producer, apiVersion, isRestore, vouchers }),
+    (step, id) =>
+      onCommit(step, id, { call, topics, producer, apiVersion, isRestore, validatedEpochs }),
     // A transaction could end while its offsets wait for the shard.
     producer === null ? undefined : 0,
   )
@@ -216,7 +228,7 @@ export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Co
         topicId,
         historyEpoch: historyEpochOf(
           position,
-          event.vouchers?.get(keyOf(topicId, partition)),
+          event.validatedEpochs?.get(keyOf(topicId, partition)),
           isConsumer,
           before?.topicId === topicId ? before : undefined,
         ),

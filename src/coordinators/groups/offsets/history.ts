@@ -31,7 +31,7 @@ interface Position {
 }
 
 /** What a partition's log says about an offset that is about to be committed. */
-export interface Vouched {
+export interface ValidatedEpoch {
   /** The partition's leader epoch. */
   readonly epoch: number
   /** Whether the log reaches the offset. Null: no leader has answered. */
@@ -46,34 +46,34 @@ export interface Vouched {
  * @param isConsumer the commit comes from a member or a transaction
  * @param before the offset that the commit will replace; null if that is not known yet
  */
-export function vouchFor(
+export function validateEpoch(
   histories: Histories,
   id: PartitionId,
   position: Position,
   isConsumer: boolean,
   before: StoredOffset | undefined | null,
-): Vouched | Promise<Vouched> {
+): ValidatedEpoch | Promise<ValidatedEpoch> {
   const { offset, leaderEpoch } = position
-  const of = (epoch: number | null): Vouched | Promise<Vouched> => {
+  const of = (epoch: number | null): ValidatedEpoch | Promise<ValidatedEpoch> => {
     if (epoch === null) return { epoch: histories.epochOf(id), isReached: null }
     if (epoch === NO_HISTORY) return { epoch: histories.epochOf(id), isReached: false }
-    const vouched = { epoch, isReached: true }
-    if (leaderEpoch < 0 || leaderEpoch >= epoch) return vouched
-    const withEnd = (end: number | null): Vouched => ({
-      ...vouched,
+    const validated = { epoch, isReached: true }
+    if (leaderEpoch < 0 || leaderEpoch >= epoch) return validated
+    const withEnd = (end: number | null): ValidatedEpoch => ({
+      ...validated,
       clientEpochEnd: end ?? Infinity,
     })
     const known = histories.recallEndOf(id, leaderEpoch)
     if (known !== undefined) return withEnd(known)
-    return histories.isSilent(id) ? vouched : histories.endOf(id, leaderEpoch).then(withEnd)
+    return histories.isSilent(id) ? validated : histories.endOf(id, leaderEpoch).then(withEnd)
   }
-  const orAskAgain = (epoch: number | null): Vouched | Promise<Vouched> =>
+  const orAskAgain = (epoch: number | null): ValidatedEpoch | Promise<ValidatedEpoch> =>
     epoch === null &&
     (lacksEpoch(position, isConsumer, before) ||
       isEpochInDoubt(position, before, histories.epochOf(id)))
       ? waitForLeader(histories, id, offset).then(of)
       : of(epoch)
-  const told = histories.vouchFor(id, offset)
+  const told = histories.validateEpoch(id, offset)
   return told instanceof Promise ? told.then(orAskAgain) : orAskAgain(told)
 }
 
@@ -111,36 +111,36 @@ function lacksEpoch(
  */
 export function historyEpochOf(
   position: Position,
-  vouched: Vouched | undefined,
+  validated: ValidatedEpoch | undefined,
   isConsumer: boolean,
   before: StoredOffset | undefined,
 ): number {
-  if (vouched === undefined || position.offset <= 0) return NO_HISTORY
+  if (validated === undefined || position.offset <= 0) return NO_HISTORY
   const epochBefore = before?.historyEpoch ?? NO_HISTORY
   // Anybody else may have set the offset beyond the end on purpose.
   const hasRead = isConsumer || position.leaderEpoch >= 0
-  if (before !== undefined && isOfSameHistory(position, vouched, hasRead, before))
+  if (before !== undefined && isOfSameHistory(position, validated, hasRead, before))
     return epochBefore
-  if (vouched.isReached === true) return vouched.epoch
+  if (validated.isReached === true) return validated.epoch
   if (!hasRead) return NO_HISTORY
-  if (vouched.isReached === null) {
+  if (validated.isReached === null) {
     // A leader is often silent just before its partition loses records, and just after.
     // Only a client that has read the record before its offset knows an epoch.
     if (epochBefore === NO_HISTORY)
-      return position.leaderEpoch < 0 ? NO_HISTORY : Math.max(position.leaderEpoch, vouched.epoch)
+      return position.leaderEpoch < 0 ? NO_HISTORY : Math.max(position.leaderEpoch, validated.epoch)
     const claimed =
       position.leaderEpoch < 0 ? Infinity : Math.max(position.leaderEpoch, epochBefore)
-    return Math.min(claimed, vouched.epoch)
+    return Math.min(claimed, validated.epoch)
   }
   // The client has read what the log lacks. Only a change of the leader epoch can explain that.
   const readIn = epochBefore === NO_HISTORY ? position.leaderEpoch : epochBefore
-  return readIn < vouched.epoch ? Math.max(readIn, NO_HISTORY) : NO_HISTORY
+  return readIn < validated.epoch ? Math.max(readIn, NO_HISTORY) : NO_HISTORY
 }
 
 /** True if nothing shows that the client has read a record of a later epoch than `before` has. */
 function isOfSameHistory(
   { offset, leaderEpoch }: Position,
-  { isReached, clientEpochEnd = Infinity }: Vouched,
+  { isReached, clientEpochEnd = Infinity }: ValidatedEpoch,
   hasRead: boolean,
   before: StoredOffset,
 ): boolean {

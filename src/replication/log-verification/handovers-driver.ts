@@ -3,8 +3,8 @@
  * lead, to a successor with a more complete log. A handover consists of two ordinary AlterPartition
  * requests: the first adds the successor to the ISR, and the second removes this node.
  *
- * It is one outcome of "vetting": the check in which a newly elected replica that may have lost
- * records (a "suspect") compares its log with those of the other replicas before it leads.
+ * A handover is one outcome of log verification, in which a newly elected replica that may have
+ * lost records compares its log with those of the other replicas before it leads.
  */
 import { AssertionError } from '../../base/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
@@ -12,7 +12,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { AlterPartitionEnv } from '../leader/isr-driver.ts'
 import type { AlterPartitionRequestData } from '../messages.ts'
 import type { Partition } from '../partition.ts'
-import { activeBrokerEpoch } from './suspect.ts'
+import { activeBrokerEpoch } from './unverified-replica.ts'
 
 type IsrChange = AlterPartitionRequestData['topics'][number]['partitions'][number]
 

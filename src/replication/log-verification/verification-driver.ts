@@ -1,11 +1,12 @@
 /**
- * Vetting is a log completeness check before a replica becomes leader, like Raft's election
- * restriction. It applies to a "suspect": a replica that may have lost records, for example in an
- * unclean shutdown. README.md in this folder explains the design.
+ * Log verification keeps a replica that may have lost records from leading while another replica has
+ * them, like Raft's election restriction. Such a replica is "unverified", for example after an
+ * unclean shutdown. This file tracks a node's unverified replicas, and does the I/O for them.
+ * README.md in this folder explains the design.
  *
- * When the controller elects a suspect, the suspect first probes the other replicas, in rounds. A
- * probe is a Fetch request that reveals the peer's last leader epoch and log end offset. The
- * suspect then does one of three things:
+ * When the controller elects an unverified replica, the replica first probes the other replicas, in
+ * rounds. A probe is a Fetch request that reveals the peer's last leader epoch and log end offset.
+ * The replica then does one of three things:
  *
  * - It becomes leader.
  * - It hands the leadership over to a peer with a more complete log.
@@ -31,17 +32,17 @@ import { LeadershipTransfers } from './handovers-driver.ts'
 import type { HandoverEnv } from './handovers-driver.ts'
 import { probeAll } from './probes.ts'
 import type { ProbeTarget } from './probes.ts'
-import { summarizeLog } from './rules.ts'
-import { activeBrokerEpoch, SuspectReplica } from './suspect.ts'
-import type { VettingDecision } from './suspect.ts'
+import { summarizeLog } from './log-comparison.ts'
+import { activeBrokerEpoch, UnverifiedReplica } from './unverified-replica.ts'
+import type { VerificationDecision } from './unverified-replica.ts'
 
-interface VettingEnv extends HandoverEnv {
+interface VerificationEnv extends HandoverEnv {
   readonly logs: LogManager
   settings(): BrokerSettings
   connectTo(brokerId: number): Promise<NodeConnection>
 }
 
-/** What vetting needs from `Partitions` (ReplicaManager in Apache Kafka). */
+/** What log verification needs from `Partitions` (ReplicaManager in Apache Kafka). */
 interface ReplicaManagerOperations {
   /** The open partition, in the role that the newest metadata gives it. */
   getWithCurrentRole(topicId: Uuid, index: number): Partition | undefined
@@ -58,18 +59,18 @@ interface ReplicaManagerOperations {
   makeElectable(topic: TopicImage, image: PartitionImage): void
 }
 
-/** A suspect, and the partition of which it is a replica. */
-interface SuspectEntry {
+/** An unverified replica, and its partition. */
+interface UnverifiedEntry {
   readonly topicId: Uuid
   readonly index: number
-  readonly suspect: SuspectReplica
+  readonly unverified: UnverifiedReplica
   /** The last message that was logged for this replica, so that it is not logged twice. */
   lastMessage: string
 }
 
-/** A suspect that the controller has elected, with its current metadata. */
-interface ElectedSuspect extends ProbeTarget {
-  readonly entry: SuspectEntry
+/** An unverified replica that the controller has elected, with its current metadata. */
+interface ElectedReplica extends ProbeTarget {
+  readonly entry: UnverifiedEntry
   readonly topic: TopicImage
   readonly image: PartitionImage
 }
@@ -82,14 +83,14 @@ const PARTITIONS_PER_ROUND_MAX = 2_000
 const OPERATOR_HINT =
   "To continue with the longest available log, run 'highwater topic elect-leaders TOPIC:PARTITION --unclean --accept-data-loss'"
 
-export class Vetting {
-  readonly #env: VettingEnv
+export class LogVerification {
+  readonly #env: VerificationEnv
   readonly #replicaManager: ReplicaManagerOperations
   readonly #handovers: LeadershipTransfers
-  readonly #suspects = new Map<string, SuspectEntry>()
+  readonly #entries = new Map<string, UnverifiedEntry>()
   readonly #connections = new Map<number, NodeConnection>()
-  /** True after an unclean shutdown, until {@link start} has made an entry for each suspect. */
-  #isEveryLogSuspect = false
+  /** True after an unclean shutdown, until {@link start} has made an entry for each replica. */
+  #isEveryReplicaUnverified = false
   #wasCleanShutdown = false
   /** When this node first reached a controller after its start (monotonic). */
   #firstControllerContactMs: number
@@ -98,7 +99,7 @@ export class Vetting {
   #runningRound: Promise<void> | null = null
   #isClosed = false
 
-  constructor(env: VettingEnv, replicaManager: ReplicaManagerOperations) {
+  constructor(env: VerificationEnv, replicaManager: ReplicaManagerOperations) {
     this.#env = env
     this.#replicaManager = replicaManager
     this.#handovers = new LeadershipTransfers(env, (partition) =>
@@ -107,23 +108,23 @@ export class Vetting {
     this.#firstControllerContactMs = env.clock.monotonicMs()
   }
 
-  /** True if a replica that can be elected has yet to be vetted. */
-  get hasPendingLogCompletenessChecks(): boolean {
-    return this.#isEveryLogSuspect || this.#suspects.size > 0
+  /** True if a replica that can be elected has yet to be verified. */
+  get hasUnverifiedReplicas(): boolean {
+    return this.#isEveryReplicaUnverified || this.#entries.size > 0
   }
 
   /**
    * Call this when this node has first reached a controller, before {@link start}. After an unclean
-   * shutdown, every log is a suspect.
+   * shutdown, every replica is unverified.
    */
   setPreviousShutdown(wasCleanShutdown: boolean): void {
     this.#wasCleanShutdown = wasCleanShutdown
-    this.#isEveryLogSuspect = !wasCleanShutdown
+    this.#isEveryReplicaUnverified = !wasCleanShutdown
     this.#firstControllerContactMs = this.#env.clock.monotonicMs()
   }
 
   /**
-   * Finds the suspects among this node's replicas that can be elected without catching up first:
+   * Finds the unverified replicas among those that can be elected without catching up first:
    * those in the ISR, the ELR (eligible leader replicas, KIP-966) or the last known ELR.
    */
   start(): void {
@@ -140,41 +141,49 @@ export class Vetting {
         if (replicas.length < 2 && !wasWithdrawnBeforeRestart) continue
         if (![...isr, ...elr, ...lastKnownElr].includes(nodeId)) continue
         const hasLocalLog = logs.get(topic.name, index) !== null
-        if (!this.#isEveryLogSuspect && hasLocalLog && isDirectoryOnline(cluster, image, nodeId))
+        if (
+          !this.#isEveryReplicaUnverified &&
+          hasLocalLog &&
+          isDirectoryOnline(cluster, image, nodeId)
+        )
           continue
-        const { suspect } = this.#getOrCreateEntry(topic.id, index)
+        const { unverified } = this.#getOrCreateEntry(topic.id, index)
         // Records may be missing although no checkpoint shows it, as after a power failure.
-        suspect.mayHaveSilentLoss = true
+        unverified.mayHaveSilentLoss = true
         if (
           !wasWithdrawnBeforeRestart &&
           (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))
         )
           continue
         // Infinity means that the log end offset before the loss is unknown.
-        suspect.highestKnownLogEnd =
+        unverified.highestKnownLogEnd =
           logs.get(topic.name, index)?.persistedLogEndBeforeLoss || Infinity
-        suspect.withdraw(suspect.peersWithoutResult(image, cluster), null, clock.monotonicMs())
+        unverified.withdraw(
+          unverified.peersWithoutResult(image, cluster),
+          null,
+          clock.monotonicMs(),
+        )
       }
     }
-    this.#isEveryLogSuspect = false
+    this.#isEveryReplicaUnverified = false
     this.#scheduleRound()
   }
 
   /** Call this when a partition's metadata has changed. */
   onMetadata(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
-    const suspect = this.#suspects.size === 0 ? undefined : this.#findSuspect(topicId, index)
-    if (suspect === undefined) return
+    const unverified = this.#entries.size === 0 ? undefined : this.#findUnverified(topicId, index)
+    if (unverified === undefined) return
     if (leader < 0 || leader === this.#env.nodeId) return this.#scheduleRound()
-    suspect.endWithdrawal()
+    unverified.endWithdrawal()
     // A replica outside the ISR and the ELR can return only by catching up with a leader, which
-    // checks its log. An unclean election accepts the loss. Neither case needs vetting.
+    // checks its log. An unclean election accepts the loss. Neither case needs verification.
     const isNotElectable = ![...isr, ...elr].includes(this.#env.nodeId)
-    if (isNotElectable || leaderRecovering) this.clearSuspect(topicId, index)
+    if (isNotElectable || leaderRecovering) this.forgetReplica(topicId, index)
   }
 
-  /** Drops the suspect status of a replica that has caught up, may lead, or was removed. */
-  clearSuspect(topicId: Uuid, index: number): void {
-    if (this.#suspects.size > 0) this.#suspects.delete(partitionKey(topicId, index))
+  /** Stops tracking a replica that has caught up, may lead, or was removed. */
+  forgetReplica(topicId: Uuid, index: number): void {
+    if (this.#entries.size > 0) this.#entries.delete(partitionKey(topicId, index))
   }
 
   /**
@@ -182,11 +191,11 @@ export class Vetting {
    * controller then, because that would make it electable again.
    */
   isWithdrawn(topicId: Uuid, index: number): boolean {
-    return this.#suspects.size > 0 && this.#findSuspect(topicId, index)?.isWithdrawn === true
+    return this.#entries.size > 0 && this.#findUnverified(topicId, index)?.isWithdrawn === true
   }
 
   /**
-   * Returns false if the elected replica must be vetted first. The replica manager's `refreshRole`
+   * Returns false if the elected replica must be verified first. The replica manager's `refreshRole`
    * is called once the replica may lead. Throws LogError.
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
@@ -197,11 +206,11 @@ export class Vetting {
     const stored = this.#env.logs.get(topic, index)
     const endOffsetBeforeLoss = stored?.logEndBeforeLoss ?? 0
     // Without its damaged end, which the follower role may be about to drop.
-    const isSuspect =
+    const isUnverified =
       (endOffsetBeforeLoss > 0 && summarizeLog(log).logEnd < endOffsetBeforeLoss) ||
       image.leaderRecovering ||
-      (this.#suspects.size > 0 && this.#findSuspect(topicId, index) !== undefined)
-    if (!isSuspect) {
+      (this.#entries.size > 0 && this.#findUnverified(topicId, index) !== undefined)
+    if (!isUnverified) {
       // A single replica has no peer to compare with, so it leads even if an unclean shutdown has
       // lost unflushed records. Only record that such a loss is possible.
       const isFirstRoleSinceOpen = partition.leaderEpoch < 0
@@ -210,23 +219,23 @@ export class Vetting {
       return true
     }
     const entry = this.#getOrCreateEntry(topicId, index)
-    entry.suspect.highestKnownLogEnd = Math.max(
-      entry.suspect.highestKnownLogEnd,
+    entry.unverified.highestKnownLogEnd = Math.max(
+      entry.unverified.highestKnownLogEnd,
       endOffsetBeforeLoss,
     )
     const isOnlyReplica = image.replicas.length === 1
     const hasLostFlushedRecords = log.logEnd < (stored?.flushedCommittedEndBeforeLoss ?? 0)
     // After a crash, the controller may itself mark the election of the only replica as unclean.
-    if (isOnlyReplica && hasLostFlushedRecords) entry.suspect.mayHaveSilentLoss = true
-    const canSkipVetting =
+    if (isOnlyReplica && hasLostFlushedRecords) entry.unverified.mayHaveSilentLoss = true
+    const canSkipVerification =
       isOnlyReplica && !hasLostFlushedRecords && !this.#mayReuseLeaderEpoch(image)
-    // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
-    if (canSkipVetting || policy.isRestoring === true) {
+    // A topic that is being restored needs no verification: the restore resends what a new leader lacks.
+    if (canSkipVerification || policy.isRestoring === true) {
       this.#allowToLead(entry, partition, image.leaderEpoch)
       return true
     }
-    if (entry.suspect.leaderEpoch !== image.leaderEpoch) {
-      entry.suspect.onElected(image, this.#env.clock.monotonicMs())
+    if (entry.unverified.leaderEpoch !== image.leaderEpoch) {
+      entry.unverified.onElected(image, this.#env.clock.monotonicMs())
       this.#backoffMs = BACKOFF_MS[0]
       this.#timer?.cancel()
       this.#timer = null
@@ -249,24 +258,24 @@ export class Vetting {
     return this.#wasCleanShutdown && replicas.length === 1 && !leaderRecovering
   }
 
-  #findSuspect(topicId: Uuid, index: number): SuspectReplica | undefined {
-    return this.#suspects.get(partitionKey(topicId, index))?.suspect
+  #findUnverified(topicId: Uuid, index: number): UnverifiedReplica | undefined {
+    return this.#entries.get(partitionKey(topicId, index))?.unverified
   }
 
-  #getOrCreateEntry(topicId: Uuid, index: number): SuspectEntry {
+  #getOrCreateEntry(topicId: Uuid, index: number): UnverifiedEntry {
     const key = partitionKey(topicId, index)
-    const suspect = new SuspectReplica(this.#env.nodeId)
-    const entry = this.#suspects.get(key) ?? { topicId, index, suspect, lastMessage: '' }
-    this.#suspects.set(key, entry)
+    const unverified = new UnverifiedReplica(this.#env.nodeId)
+    const entry = this.#entries.get(key) ?? { topicId, index, unverified, lastMessage: '' }
+    this.#entries.set(key, entry)
     return entry
   }
 
   #scheduleRound(): void {
     if (this.#isClosed || this.#runningRound !== null || this.#timer !== null) return
     const { topics } = this.#env.image()
-    const needsRound = ({ topicId, index }: SuspectEntry): boolean =>
+    const needsRound = ({ topicId, index }: UnverifiedEntry): boolean =>
       [-1, this.#env.nodeId].includes(topics.partition(topicId, index)?.leader ?? NaN)
-    if (![...this.#suspects.values()].some(needsRound)) return this.#closeConnections()
+    if (![...this.#entries.values()].some(needsRound)) return this.#closeConnections()
     this.#timer = this.#env.clock.after(this.#backoffMs, () => {
       this.#timer = null
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS[1])
@@ -282,7 +291,7 @@ export class Vetting {
     if (elected.length === 0) return this.#closeConnections()
     const { cluster } = this.#env.image()
     const probes = elected.flatMap((candidate) =>
-      candidate.entry.suspect
+      candidate.entry.unverified
         .peersWithoutResult(candidate.image, cluster)
         .map((nodeId) => ({ nodeId, candidate })),
     )
@@ -298,7 +307,7 @@ export class Vetting {
     )
     // The metadata may have changed meanwhile.
     const stillElected = elected.flatMap(
-      (candidate) => this.#electedSuspectOf(candidate.entry) ?? [],
+      (candidate) => this.#electedReplicaOf(candidate.entry) ?? [],
     )
     for (const candidate of stillElected)
       if (!this.#handovers.isPending(candidate.partition)) this.#decideAndAct(candidate)
@@ -306,39 +315,43 @@ export class Vetting {
   }
 
   /**
-   * Returns the suspects that the controller has elected. Also offers a withdrawn replica for
+   * Returns the unverified replicas that the controller has elected. Also offers a withdrawn replica for
    * election again, if its partition has no leader and an election may now succeed.
    */
-  #collectElected(): ElectedSuspect[] {
-    const elected: ElectedSuspect[] = []
+  #collectElected(): ElectedReplica[] {
+    const elected: ElectedReplica[] = []
     const { topics } = this.#env.image()
-    for (const entry of this.#suspects.values()) {
+    for (const entry of this.#entries.values()) {
       const topic = topics.byId(entry.topicId)
       const image = topic?.partitions[entry.index]
       if (topic === undefined || image === undefined) continue
-      if (image.leader < 0 && this.#shouldEndWithdrawal(entry.suspect, topic, image)) {
-        entry.suspect.endWithdrawal()
+      if (image.leader < 0 && this.#shouldEndWithdrawal(entry.unverified, topic, image)) {
+        entry.unverified.endWithdrawal()
         this.#replicaManager.makeElectable(topic, image)
       }
       const candidate =
-        elected.length < PARTITIONS_PER_ROUND_MAX ? this.#electedSuspectOf(entry) : null
+        elected.length < PARTITIONS_PER_ROUND_MAX ? this.#electedReplicaOf(entry) : null
       if (candidate !== null) elected.push(candidate)
     }
     return elected
   }
 
-  /** True if the suspect should ask to be elected again. The partition has no leader. */
-  #shouldEndWithdrawal(suspect: SuspectReplica, topic: TopicImage, image: PartitionImage): boolean {
+  /** True if the replica should ask to be elected again. The partition has no leader. */
+  #shouldEndWithdrawal(
+    unverified: UnverifiedReplica,
+    topic: TopicImage,
+    image: PartitionImage,
+  ): boolean {
     const { nodeId, logs, clock } = this.#env
     const { cluster } = this.#env.image()
-    if (suspect.highestKnownLogEnd === 0 || !cluster.isActive(nodeId)) return false
+    if (unverified.highestKnownLogEnd === 0 || !cluster.isActive(nodeId)) return false
     const { uncleanLeaderElection, minInsyncReplicas } = this.#settingsOf(topic)
     if (logs.get(topic.name, image.index) !== null) {
       // The replica is electable, but the partition still has no leader. Offer it again: Apache
       // Kafka's controller elects it only when its log dir is reported a second time.
-      if (!suspect.isWithdrawn) return [...image.isr, ...image.elr].includes(nodeId)
+      if (!unverified.isWithdrawn) return [...image.isr, ...image.elr].includes(nodeId)
       return (
-        uncleanLeaderElection || suspect.shouldRetryElection(image, cluster, clock.monotonicMs())
+        uncleanLeaderElection || unverified.shouldRetryElection(image, cluster, clock.monotonicMs())
       )
     }
     // The local log no longer exists. If each committed record has a second copy
@@ -352,24 +365,27 @@ export class Vetting {
   }
 
   /**
-   * Returns null unless the suspect is elected, its log is open, and it is neither leader nor
+   * Returns null unless the replica is elected, its log is open, and it is neither leader nor
    * follower yet and has no running truncation.
    */
-  #electedSuspectOf(entry: SuspectEntry): ElectedSuspect | null {
-    const { topicId, index, suspect } = entry
+  #electedReplicaOf(entry: UnverifiedEntry): ElectedReplica | null {
+    const { topicId, index, unverified } = entry
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (this.#isClosed || topic === undefined || image?.leader !== this.#env.nodeId) return null
     const partition = this.#replicaManager.getWithCurrentRole(topicId, index)
     if (partition?.isUsable !== true || !partition.hasNoRole) return null
     const { leaderEpoch } = image
-    if (suspect.leaderEpoch !== leaderEpoch || this.#findSuspect(topicId, index) !== suspect)
+    if (
+      unverified.leaderEpoch !== leaderEpoch ||
+      this.#findUnverified(topicId, index) !== unverified
+    )
       return null
     const localLog = summarizeLog(partition.log)
     return { entry, topic, image, partition, leaderEpoch, localLog }
   }
 
-  async #probeBroker(nodeId: number, candidates: readonly ElectedSuspect[]): Promise<void> {
+  async #probeBroker(nodeId: number, candidates: readonly ElectedReplica[]): Promise<void> {
     const brokerEpoch = activeBrokerEpoch(this.#env.image().cluster, nodeId)
     if (brokerEpoch < 0) return
     try {
@@ -378,8 +394,8 @@ export class Vetting {
       if (this.#isClosed) return this.#closeConnections()
       for (const [target, result] of await probeAll(connection, candidates)) {
         const { entry, leaderEpoch, localLog } = target
-        if (entry.suspect.leaderEpoch === leaderEpoch)
-          entry.suspect.recordProbeResult(nodeId, {
+        if (entry.unverified.leaderEpoch === leaderEpoch)
+          entry.unverified.recordProbeResult(nodeId, {
             result,
             brokerEpoch,
             localLogEnd: localLog.logEnd,
@@ -392,17 +408,20 @@ export class Vetting {
     }
   }
 
-  #decideAndAct(elected: ElectedSuspect): void {
+  #decideAndAct(elected: ElectedReplica): void {
     const { entry, topic, image, partition, localLog } = elected
     const { cluster } = this.#env.image()
     const nowMs = this.#env.clock.monotonicMs()
     const { uncleanLeaderElection: allowsUncleanElection, minInsyncReplicas } =
       this.#settingsOf(topic)
-    const { suspect } = entry
+    const { unverified } = entry
     // The log ends in damage, which holds committed records.
     if (partition.log.highWatermark > localLog.logEnd)
-      suspect.highestKnownLogEnd = Math.max(suspect.highestKnownLogEnd, partition.log.highWatermark)
-    const decision = suspect.decide({
+      unverified.highestKnownLogEnd = Math.max(
+        unverified.highestKnownLogEnd,
+        partition.log.highWatermark,
+      )
+    const decision = unverified.decide({
       image,
       cluster,
       localLog,
@@ -423,10 +442,10 @@ export class Vetting {
         this.#backoffMs = Math.min(this.#backoffMs, 8 * BACKOFF_MS[0])
         return this.#handovers.propose(partition, image, decision.to.nodeId)
       case 'withdraw':
-        suspect.withdraw(decision.awaitedBrokers, cluster, nowMs)
+        unverified.withdraw(decision.awaitedBrokers, cluster, nowMs)
         return this.#replicaManager.withdrawFromElection(partition)
       case 'awaitOperator':
-        suspect.awaitOperator(image, cluster)
+        unverified.awaitOperator(image, cluster)
         return this.#replicaManager.withdrawFromElection(partition)
       case 'lead':
         this.#allowToLead(entry, partition, image.leaderEpoch)
@@ -435,29 +454,29 @@ export class Vetting {
   }
 
   #allowToLead(
-    { topicId, index, suspect }: SuspectEntry,
+    { topicId, index, unverified }: UnverifiedEntry,
     partition: Partition,
     leaderEpoch: number,
   ): void {
     const { replica, log } = partition
     // If the whole log was lost and its former end offset is unknown, it may have been empty, so no
     // loss is reported.
-    const isLossCertain = suspect.highestKnownLogEnd < Infinity || log.logEnd > 0
-    if (isLossCertain && log.logEnd < suspect.highestKnownLogEnd)
-      this.#logDataLoss(replica.name, log.logEnd, suspect)
+    const isLossCertain = unverified.highestKnownLogEnd < Infinity || log.logEnd > 0
+    if (isLossCertain && log.logEnd < unverified.highestKnownLogEnd)
+      this.#logDataLoss(replica.name, log.logEnd, unverified)
     this.#replicaManager.clearLossMarker(partition)
     partition.leaderEpochWithPossibleLoss = leaderEpoch
-    this.clearSuspect(topicId, index)
+    this.forgetReplica(topicId, index)
   }
 
-  #logDecision({ entry, topic, localLog }: ElectedSuspect, decision: VettingDecision): void {
+  #logDecision({ entry, topic, localLog }: ElectedReplica, decision: VerificationDecision): void {
     if (decision.kind === 'lead' || decision.kind === 'probe') return
     if (decision.kind === 'withdraw' && decision.awaitedBrokers.length === 0) return
     const name = partitionName(topic.name, entry.index)
     const reason =
       decision.kind === 'handOver'
         ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over as leader`
-        : `${describeKnownEnd(entry.suspect, localLog.logEnd)}. ${describeWait(decision)}. ${OPERATOR_HINT}`
+        : `${describeKnownEnd(entry.unverified, localLog.logEnd)}. ${describeWait(decision)}. ${OPERATOR_HINT}`
     const message = `This node does not lead ${name}: its log ends at offset ${localLog.logEnd}, but ${reason}`
     if (message === entry.lastMessage) return
     entry.lastMessage = message
@@ -468,14 +487,14 @@ export class Vetting {
     // `partition.yielded` is the event for a leadership handover.
     telemetry.log('warn', 'partition.yielded', message, fields)
     const { logEnd } = decision.to
-    const { highestKnownLogEnd } = entry.suspect
+    const { highestKnownLogEnd } = entry.unverified
     if (logEnd < highestKnownLogEnd && highestKnownLogEnd < Infinity)
-      this.#logDataLoss(name, logEnd, entry.suspect)
+      this.#logDataLoss(name, logEnd, entry.unverified)
   }
 
   /** Logs `partition.shortened`, the event for records lost from the end of a partition. */
-  #logDataLoss(partition: string, logEnd: number, suspect: SuspectReplica): void {
-    const message = `${partition} has lost records: the longest available log ends at offset ${logEnd}, but ${describeKnownEnd(suspect, logEnd)}. New records will reuse the offsets from ${logEnd} onward`
+  #logDataLoss(partition: string, logEnd: number, unverified: UnverifiedReplica): void {
+    const message = `${partition} has lost records: the longest available log ends at offset ${logEnd}, but ${describeKnownEnd(unverified, logEnd)}. New records will reuse the offsets from ${logEnd} onward`
     this.#env.telemetry.log('error', 'partition.shortened', message, { partition, logEnd })
   }
 
@@ -493,14 +512,14 @@ export class Vetting {
   }
 }
 
-function describeKnownEnd({ highestKnownLogEnd }: SuspectReplica, logEnd: number): string {
+function describeKnownEnd({ highestKnownLogEnd }: UnverifiedReplica, logEnd: number): string {
   if (highestKnownLogEnd <= logEnd) return 'another replica has shown newer records'
   return highestKnownLogEnd === Infinity
     ? 'the partition had reached a higher offset'
     : `the partition had reached ${highestKnownLogEnd}`
 }
 
-function describeWait(decision: VettingDecision): string {
+function describeWait(decision: VerificationDecision): string {
   return decision.kind === 'withdraw'
     ? `The partition waits for broker ${decision.awaitedBrokers.join(' or ')}, which may have the missing records`
     : 'No replica has the missing records, so the partition waits until you stop the node and put its files back'

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
-import { SuspectReplica } from './suspect.ts'
+import { UnverifiedReplica } from './unverified-replica.ts'
 
 const TIMEOUT_MS = 9_000
 const image = {
@@ -14,15 +14,15 @@ const cluster = { isActive: () => true, broker: () => ({ epoch: 7 }) } as unknow
 
 /** By default broker 2 has all that broker 1 has, and more: its log ends at 79. */
 function elected(peer = {}) {
-  const suspect = new SuspectReplica(1)
-  suspect.onElected(image, 0)
+  const unverified = new UnverifiedReplica(1)
+  unverified.onElected(image, 0)
   const probe = (localLogEnd: number): void => {
     const log = { lastEpoch: 0, logStart: 0, logEnd: 79, highWatermark: 20 }
     const result = { ...log, commonPrefixEnd: localLogEnd, ...peer }
-    suspect.recordProbeResult(2, { result, brokerEpoch: 7, localLogEnd })
+    unverified.recordProbeResult(2, { result, brokerEpoch: 7, localLogEnd })
   }
   const decide = (logEnd: number, nowMs: number): string =>
-    suspect.decide({
+    unverified.decide({
       image,
       cluster,
       localLog: { lastEpoch: 0, logStart: 0, logEnd, highWatermark: logEnd },
@@ -40,7 +40,7 @@ function elected(peer = {}) {
 describe.for([
   ['a repair', 39],
   ['new damage', 29],
-] as const)('if %s moves the end of a suspect that has probed', ([, logEnd]) => {
+] as const)('if %s moves the end of an unverified replica that has probed', ([, logEnd]) => {
   test.for([100, 2 * TIMEOUT_MS])('after %i ms, it probes again and hands over', (nowMs) => {
     const { probe, decide } = elected()
     probe(33)
@@ -62,11 +62,14 @@ test.for([
   ['longer', {}],
   ['newer, equally long', { lastEpoch: 1, logEnd: 33, commonPrefixEnd: 10 }],
   ['newer, shorter', { lastEpoch: 1, logEnd: 25, commonPrefixEnd: 10 }],
-] as const)('a suspect waits for a %s log whose broker goes down in the handover', ([, peer]) => {
-  const { probe, decide } = elected(peer)
-  probe(33)
-  expect(decide(33, 0)).toBe('handOver')
-  using isActive = vi.spyOn(cluster, 'isActive')
-  isActive.mockImplementation((id) => id === 1)
-  expect(decide(33, TIMEOUT_MS)).toBe('withdraw')
-})
+] as const)(
+  'an unverified replica waits for a %s log whose broker goes down in the handover',
+  ([, peer]) => {
+    const { probe, decide } = elected(peer)
+    probe(33)
+    expect(decide(33, 0)).toBe('handOver')
+    using isActive = vi.spyOn(cluster, 'isActive')
+    isActive.mockImplementation((id) => id === 1)
+    expect(decide(33, TIMEOUT_MS)).toBe('withdraw')
+  },
+)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { betterPeerLog } from './rules.ts'
-import type { LogComparisonInput, PeerLog } from './rules.ts'
+import { betterPeerLog } from './log-comparison.ts'
+import type { LogComparisonInput, PeerLog } from './log-comparison.ts'
 
 const OWN = { lastEpoch: 3, logStart: 10, logEnd: 20, highWatermark: 15 }
 const LONGER = { logEnd: 25 }

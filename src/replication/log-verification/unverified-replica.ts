@@ -1,16 +1,15 @@
 /**
- * The state of a replica that may have lost records. When it is elected leader, it first compares
- * its log with those of the other replicas, much like the unclean recovery of KIP-966. Names in
- * this folder call such a replica a "suspect", and the comparison "vetting". The replica probes its
- * peers for their log end offsets, and then decides whether to lead, to transfer the leadership to
- * a replica with a better log, or to withdraw from elections (tell the controller not to elect it).
- * No I/O.
+ * The state of one unverified replica: a replica that may have lost records. When it is elected
+ * leader, it first compares its log with those of the other replicas, much like the unclean recovery
+ * of KIP-966. This class remembers what the peers have responded, and how long to wait for each. From
+ * that it decides whether to lead, to hand the leadership over to a replica with a better log, or to
+ * withdraw from elections (tell the controller not to elect it). No I/O.
  */
 import { replicationFactorOf } from '../../metadata/index.ts'
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'
-import { betterPeerLog } from './rules.ts'
-import type { PeerLog, LogSummary } from './rules.ts'
+import { betterPeerLog } from './log-comparison.ts'
+import type { PeerLog, LogSummary } from './log-comparison.ts'
 
 /** The longest wait for a peer that responds that it is still recovering its log. */
 const LOG_RECOVERY_WAIT_MS_MAX = 60_000
@@ -21,7 +20,7 @@ const LOG_RECOVERY_WAIT_MS_MAX = 60_000
 const ELECTION_RETRY_MS = 30_000
 
 /** What the replica does next, after it was elected leader. */
-export type VettingDecision =
+export type VerificationDecision =
   | { readonly kind: 'lead' }
   | { readonly kind: 'probe' }
   | { readonly kind: 'handOver'; readonly to: PeerLog }
@@ -33,7 +32,7 @@ export type VettingDecision =
   /** No replica has records that were flushed and committed. Somebody must accept their loss. */
   | { readonly kind: 'awaitOperator' }
 
-export interface VettingInput {
+export interface VerificationInput {
   readonly image: PartitionImage
   readonly cluster: ClusterImage
   readonly localLog: LogSummary
@@ -62,7 +61,7 @@ interface RecordedProbeResult {
   readonly localLogEnd: number
 }
 
-export class SuspectReplica {
+export class UnverifiedReplica {
   readonly #nodeId: number
   /**
    * The highest end offset that the partition is known to have reached. Infinity if the end offset
@@ -128,7 +127,7 @@ export class SuspectReplica {
     return others.filter((id) => this.#peerLogOf(id, cluster) === null)
   }
 
-  decide(input: VettingInput): VettingDecision {
+  decide(input: VerificationInput): VerificationDecision {
     const { image, cluster, localLog, minInsyncReplicas, allowsUncleanElection } = input
     // A repair, or new damage, has moved the local end. By the old common prefix, a peer that has the
     // repaired records would seem to lack them. So ask all peers again, and give them their time again.
@@ -214,7 +213,7 @@ export class SuspectReplica {
   /** The time until which this replica waits for the peer's probe response. */
   #probeDeadlineMs(
     nodeId: number,
-    { cluster, firstControllerContactMs, responseTimeoutMs }: VettingInput,
+    { cluster, firstControllerContactMs, responseTimeoutMs }: VerificationInput,
   ): number {
     if (cluster.isActive(nodeId)) {
       const isPeerRecoveringLog = this.#probeResults.get(nodeId)?.result === 'opening'

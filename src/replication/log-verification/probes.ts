@@ -18,8 +18,8 @@ import type { FetchResponseData } from '../messages.ts'
 import type { Partition } from '../partition.ts'
 import { findDivergingEpoch, emptyFetch, failedFetch } from '../requests/partition-read.ts'
 import type { FetchOutcome } from '../requests/partition-read.ts'
-import { summarizeLog } from './rules.ts'
-import type { PeerLog, LogSummary } from './rules.ts'
+import { summarizeLog } from './log-comparison.ts'
+import type { PeerLog, LogSummary } from './log-comparison.ts'
 
 /**
  * A summary of the peer's log, or why there is none. `opening`: the peer is still opening and
