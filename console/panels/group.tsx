@@ -32,7 +32,8 @@ function Details({ group, ...value }: Group & { group: string }) {
   const { state, kind, epoch, lag, uncounted, topics, queue, jobQueue, diagnosis, obstacle } = value
   const [skipped, setSkipped] = useState<Place | null>(null)
   const [isDeleting, setDeleting] = useState(false)
-  const mayChange = useStore(session)?.noChanges === null && !jobQueue
+  const isOfOutbox = diagnosis.findings[0]?.cause === 'outbox-mark'
+  const mayChange = useStore(session)?.noChanges === null && !jobQueue && !isOfOutbox
   const isRead = diagnosis.findings[0]?.cause === 'only-markers'
   const onSkip = mayChange && !queue ? setSkipped : null
   const samples = useHistory(lag)

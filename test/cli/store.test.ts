@@ -228,6 +228,28 @@ test('a message with a key and a timed one are listed, exported and discarded', 
 })
 
 test(
+  "the commands explain an outbox's group, and do not advise to delete it",
+  { tags: 'ci' },
+  async () => {
+    const kafka = await startTestCluster({ brokers: 1 })
+    onTestFinished(async () => kafka[Symbol.asyncDispose]())
+    const run = (line: string) => callHere([...line.split(' '), '-b', kafka.bootstrap], {})
+    await run('topic create out')
+    await using store = await openStore<{ mails: Outbox<string> }>('billing', {
+      brokers: [kafka.bootstrap],
+      tables: [],
+      outboxes: { mails: { topic: 'out' } },
+    })
+    await store.transact((tx) => tx.send('mails', 'a'))
+    await expect.poll(() => store.read((view) => view.count('mails')), { timeout: WAIT_MS }).toBe(0)
+    const { stderr } = await run('group describe billing:outbox:mails')
+    expect(stderr).toMatch(/the outbox mails of store billing[^]*highwater store list billing/)
+    expect(stderr).not.toMatch(/Start its consumers|group delete|group skip|next record/)
+    expect((await run('group delete billing:outbox:mails --dry-run')).stdout).toContain('twice')
+  },
+)
+
+test(
   'an inbox that fails is shown and moved on, and a deletion names what waits',
   { tags: 'ci' },
   async () => {

@@ -8,6 +8,7 @@ import { formatAgo, partitionName, someOf } from '../../base/index.ts'
 import { totalLag, unknownLags, unreadRecords } from '../admin/lag.ts'
 import { commandLine, readAndSkip } from './commands.ts'
 import { queueDelayedBy } from '../admin/delay-group.ts'
+import { isOutboxGroup } from '../admin/outbox-group.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import { longJobs, noWorkers, runsJobs, WAITING_JOBS } from './job-queues.ts'
@@ -53,6 +54,8 @@ export function diagnose(
   const given = { watch, patienceMs: patienceMs(commitIntervalMs), connection }
   const queue = queueDelayedBy(watch.last.group, watch.last.partitions)
   if (queue !== null) return diagnoseDelays(given, queue)
+  if (isOutboxGroup(watch.last.group) && watch.last.group.members.length === 0)
+    return diagnoseOutbox(given)
   const hasJobs = runsJobs(watch.last.group)
   const isShort = watchedMs(watch) < given.patienceMs || mayBeCrashing(watch, given.patienceMs)
   const causes = hasJobs ? CAUSES.filter((cause) => cause !== standstill) : CAUSES
@@ -92,6 +95,22 @@ function diagnoseDelays(given: Case, queue: string): Diagnosis {
     isProblem: problems.length > 0,
     findings,
     watchedMs: watchedMs(given.watch),
+    needsLongerLook: false,
+  }
+}
+
+function diagnoseOutbox({ watch, connection }: Case): Diagnosis {
+  const { group } = watch.last.group
+  const [store = '', , outbox] = group.split(':')
+  const reason = 'it has no consumers, and its lag means nothing'
+  const advice =
+    'Keep the group and its offset: without them, messages can be published twice. To see what waits in the outbox:'
+  const commands = [commandLine('store list', store, connection)]
+  return {
+    sentence: `Group ${group} records what the outbox ${outbox} of store ${store} has published: ${reason}.`,
+    isProblem: false,
+    findings: [{ cause: 'outbox-mark', reason, isSettled: true, advice, commands }],
+    watchedMs: watchedMs(watch),
     needsLongerLook: false,
   }
 }

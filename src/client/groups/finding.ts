@@ -25,6 +25,7 @@ export type Cause =
   | 'only-markers'
   | 'delayed-jobs'
   | 'long-jobs'
+  | 'outbox-mark'
 
 export interface Finding {
   readonly cause: Cause

@@ -1,5 +1,6 @@
 export { readCommand } from './commands.ts'
 export { queueDelayedBy } from '../admin/delay-group.ts'
+export { isOutboxGroup } from '../admin/outbox-group.ts'
 export { COMMIT_INTERVAL_MS, diagnose } from './diagnose.ts'
 export type { Diagnosis } from './diagnose.ts'
 export { flushGroup } from './flush.ts'

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { byTopic, someOf } from '../../../base/index.ts'
 import { deleteGroup, describeGroup, groupOffsets } from '../../../client/admin/index.ts'
-import { whyNotNow } from '../../../client/groups/index.ts'
+import { isOutboxGroup, whyNotNow } from '../../../client/groups/index.ts'
 import { KafkaError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -85,5 +85,8 @@ async function lineOf(client: ClusterClient, name: string): Promise<string> {
     throw new KafkaError(errorCodes.NON_EMPTY_GROUP, `delete group '${name}'`, obstacle)
   const topics = byTopic(await groupOffsets(client, found)).map(({ topic }) => topic)
   const offsets = topics.length === 0 ? '' : ` and its offsets in ${someOf(topics)}`
-  return `Would delete group '${name}'${offsets}`
+  const harm = isOutboxGroup(found)
+    ? ". It records what a store's outbox has published, so messages could be published twice"
+    : ''
+  return `Would delete group '${name}'${offsets}${harm}`
 }

@@ -51,7 +51,9 @@ export function noteDiagnosis(
   if (needsLongerLook && !options.watch)
     lines.push('One look cannot tell what lasts, stands still or is too slow: add --watch.')
   const namesRecord = findings.some(({ cause, place }) => place && cause !== 'open-transaction')
-  const isHarmless = ['only-markers', 'delayed-jobs'].includes(findings[0]?.cause ?? '')
+  const isHarmless = ['only-markers', 'delayed-jobs', 'outbox-mark'].includes(
+    findings[0]?.cause ?? '',
+  )
   if (!namesRecord && !isHarmless) lines.push(...nextRecordOf(partitions, connectionOf(options)))
   printErr(`${lines.map(oneLine).join('\n')}\n`)
 }
