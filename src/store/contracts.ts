@@ -67,15 +67,18 @@ export interface SendOptions {
   readonly part?: string
   /**
    * The messages of one key are handled one after the other, at any `concurrency`. In a topic it is the
-   * record's key, and chooses the partition as Java's producer does.
+   * record's key, and chooses the partition as Java's producer does. Null is no key.
    */
-  readonly key?: string | Uint8Array
+  readonly key?: string | Uint8Array | null
   /**
    * The message enters the outbox at this time, a Date or milliseconds since 1970. Until then it holds up
    * nothing, and `cancel` takes it back. On a cluster a broker's clock counts.
    */
   readonly at?: Date | number
-  /** The record's headers in a topic, beside `hw.id`, which has the message's id. An array repeats a name. */
+  /**
+   * The record's headers in a topic. An array repeats a name. `hw.id` always has this message's id, so one
+   * that is given here is left out.
+   */
   readonly headers?:
     | Readonly<
         Record<string, string | Uint8Array | null | ReadonlyArray<string | Uint8Array | null>>
@@ -261,8 +264,9 @@ export interface Transaction<Tables> extends TableReader<Tables> {
   /** Removes the row, if there is one. */
   delete<Table extends string>(table: Table & keyof Tables, key: RowKey<Tables, Table>): void
   /**
-   * Removes all rows of a table or a range, and returns their number. Their keys may have 6 MiB, beside the
-   * transaction's 1 MiB, where each counts with the table's name and 9 bytes. Beyond that, pass `limit`.
+   * Removes all rows of a table or a range, and returns their number. Their keys share 6 MiB with the
+   * transaction's messages, beside its 1 MiB. Each counts with the table's name and 9 bytes. Beyond that,
+   * pass `limit`.
    */
   clear(table: Exclude<keyof Tables, OutboxName<Tables>> & string, options?: ClearOptions): number
   /**

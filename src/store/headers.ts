@@ -25,7 +25,9 @@ export function headerList(named: InboxRecord['headers']): Headers {
   return Object.entries(named).flatMap(([key, it]) => [it].flat().map((value) => ({ key, value })))
 }
 
-/** Throws LogError INVALID. */
+/**
+ * Leaves out the id of a record that is passed on, because each message has its own. Throws LogError INVALID.
+ */
 export function checkedHeaders(action: string, headers: unknown): Headers {
   if (headers === undefined) return []
   const prototype: unknown =
@@ -33,7 +35,7 @@ export function checkedHeaders(action: string, headers: unknown): Headers {
   if (!headers || (prototype !== null && !(prototype && isRootPrototype(prototype))))
     throw invalid(action, "headers needs an object such as { type: 'invoice' }")
   return Object.entries(headers).flatMap(([key, values]: [string, unknown]) => {
-    if (key === ID_HEADER) throw invalid(action, `the header ${ID_HEADER} is for the message's id`)
+    if (key === ID_HEADER) return []
     return [values].flat().map((value) => {
       if (value === null) return { key, value }
       if (typeof value === 'string' || isBytes(value)) return { key, value: Buffer.from(value) }

@@ -34,8 +34,11 @@ import {
 import type { AnyTables, Entries, KeyRange } from './view.ts'
 
 const TRANSACTION_BYTES_MAX = 1024 * 1024
-/** What `clear` may delete on top of that. With it a record still fits into a batch of the log. */
-const CLEARED_BYTES_MAX = 6 * 1024 * 1024
+/**
+ * What its messages and the keys that `clear` deletes may take on top of that. With it a record still fits
+ * into a batch of the log.
+ */
+const EXTRA_BYTES_MAX = 6 * 1024 * 1024
 /** The brackets, quotes and commas that a write adds to a record. */
 const WRITE_BYTES = 9
 
@@ -123,7 +126,8 @@ export class Run extends Rows {
   #sender: Sender | undefined
   /** What the ids of its messages derive from. Without it they are random. */
   #origin: string | undefined
-  #clearedBytes = 0
+  /** The part of `sizeBytes` that counts against {@link EXTRA_BYTES_MAX}. */
+  #extraBytes = 0
   /** The durable row that was read last, because a write usually follows. */
   #last: Write | undefined
   /** The table that was set last, and so is known to be no outbox. */
@@ -181,7 +185,7 @@ export class Run extends Rows {
       pendingOf(this.#context, write.table).put(write.key, write.replaced)
       this.#countRows(write.table, write.text, textBefore(write))
     }
-    this.sizeBytes = this.#clearedBytes = 0
+    this.sizeBytes = this.#extraBytes = 0
     this.#succeeded = null
   }
 
@@ -308,7 +312,7 @@ export class Run extends Rows {
     return {
       get: (table, key) => this.textAt(table, key),
       put: (table, key, text) => this.#write(table, key, text),
-      add: (table, key, text) => this.#addWrite(table, key, text, undefined, undefined),
+      add: (table, key, text) => this.#addMessage(table, key, text),
       count: (table) => this.countIn(table, { first: '', end: undefined }),
     }
   }
@@ -372,9 +376,9 @@ export class Run extends Rows {
     for (const row of this.entriesFrom(table, first)) {
       const [key] = row
       if (rows.length === limit || (end !== undefined && key >= end)) break
-      this.#clearedBytes += WRITE_BYTES + table.length + Buffer.byteLength(key)
-      if (this.#clearedBytes > CLEARED_BYTES_MAX) {
-        const message = `Cannot clear the table '${table}': the keys have more than ${CLEARED_BYTES_MAX} bytes. Pass a limit of at most ${rows.length}, and repeat the transaction until clear gives 0`
+      this.#extraBytes += WRITE_BYTES + table.length + Buffer.byteLength(key)
+      if (this.#extraBytes > EXTRA_BYTES_MAX) {
+        const message = `Cannot clear the table '${table}': the keys have more than ${EXTRA_BYTES_MAX} bytes. Pass a limit of at most ${rows.length}, and repeat the transaction until clear gives 0`
         throw new LogError('TOO_LARGE', message)
       }
       rows.push(row)
@@ -432,6 +436,15 @@ export class Run extends Rows {
     this.#addWrite(table, key, text, storedText, replaced)
   }
 
+  #addMessage(table: string, key: string, text: string): void {
+    this.#extraBytes += WRITE_BYTES + table.length + key.length + Buffer.byteLength(text)
+    if (this.#extraBytes > EXTRA_BYTES_MAX) {
+      const message = `Cannot store the transaction: its messages and the keys that it clears take more than ${EXTRA_BYTES_MAX} bytes as JSON. Split it`
+      throw new LogError('TOO_LARGE', message)
+    }
+    this.#addWrite(table, key, text, undefined, undefined)
+  }
+
   #addWrite(
     table: string,
     key: string,
@@ -461,8 +474,8 @@ export class Run extends Rows {
 
   #countBytes(bytes: number): void {
     this.sizeBytes += bytes
-    if (this.sizeBytes - this.#clearedBytes <= TRANSACTION_BYTES_MAX) return
-    const message = `Cannot store the transaction: its writes, messages and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
+    if (this.sizeBytes - this.#extraBytes <= TRANSACTION_BYTES_MAX) return
+    const message = `Cannot store the transaction: its writes and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
     throw new LogError('TOO_LARGE', message)
   }
 }

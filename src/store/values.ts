@@ -51,14 +51,21 @@ export function isDate(value: unknown): value is Date {
  */
 export function timeOf(value: unknown, action: string, option: string, nowMs = Infinity): number {
   const timeMs = isDate(value) ? Number(value) : value
-  let found = typeof timeMs === 'number' ? String(timeMs) : typeof timeMs
-  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= TIME_MS_MAX) {
-    const { min, end } = LIKELY_TIME_MS
-    const isLikely = timeMs >= Math.min(min, nowMs / 10) && timeMs < end
-    if (isLikely || timeMs === 0) return Math.ceil(timeMs)
-    found += `, which is in the year ${new Date(timeMs).getUTCFullYear()}`
+  if (typeof timeMs !== 'number' || !(Math.abs(timeMs) <= TIME_MS_MAX)) {
+    const found = typeof timeMs === 'number' ? timeMs : typeof timeMs
+    throw invalid(action, `${option} is ${found}, need a Date or a Unix time in milliseconds`)
   }
-  throw invalid(action, `${option} is ${found}, need a Date or milliseconds since 1970`)
+  const { min, end } = LIKELY_TIME_MS
+  if (timeMs === 0 || (timeMs >= Math.min(min, nowMs / 10) && timeMs < end))
+    return Math.ceil(timeMs)
+  const mistake =
+    timeMs < end
+      ? 'An earlier one is usually a duration, which needs the current time added, or counts seconds in place of milliseconds'
+      : 'A later one usually counts microseconds in place of milliseconds'
+  throw invalid(
+    action,
+    `${option} is ${timeMs} ms, which is in the year ${new Date(timeMs).getUTCFullYear()}. Allowed are the times from March 1973 to 9999, and 0 for the earliest. ${mistake}`,
+  )
 }
 
 /** Throws LogError INVALID. */

@@ -53,8 +53,11 @@ export class TransactionalProducer {
   #groupCoordinator: NodeConnection | null = null
   /** By topic and partition. */
   readonly #sequences = new Map<string, number>()
-  /** Records without a key go to one partition, which changes with each call. */
-  #keylessTurn = 0
+  /**
+   * Records without a key go to one partition with a leader, which changes with each call. The first is
+   * random, so that the successor of a producer that has failed does not repeat its choice.
+   */
+  #keylessTurn: number | undefined
 
   private constructor(client: ClusterClient, identity: Identity, coordinator: NodeConnection) {
     this.#client = client
@@ -112,7 +115,9 @@ export class TransactionalProducer {
   ): Promise<void> {
     const { topic, codec } = target
     const count = topic.partitions.length
-    const keyless = this.#keylessTurn++ % count
+    const led = topic.partitions.filter(({ leaderId }) => leaderId >= 0)
+    this.#keylessTurn ??= Math.floor(this.#client.io.entropy.random() * count)
+    const keyless = led[this.#keylessTurn++ % led.length]?.partitionIndex ?? 0
     const drafts = Map.groupBy(records, ({ key }) => (key ? partitionOfKey(key, count) : keyless))
     try {
       await this.#addPartitions(topic.name ?? '', [...drafts.keys()])

@@ -531,7 +531,6 @@ test.each<[string, (tx: Tx) => unknown, string]>([
   ['a time in seconds', (tx) => tx.send('mails', 'a', { at: new Date(1.8e9) }), 'in the year 1970'],
   ['a time in microseconds', (tx) => tx.send('mails', 'a', { at: 1.8e15 }), 'in the year 59009'],
   ['headers in a Map', (tx) => tx.send('mails', 'a', { headers: new Map() as never }), 'an object'],
-  ['the header of the id', (tx) => tx.send('mails', 'a', { headers: { 'hw.id': '' } }), 'is for'],
   ['a clear', (tx) => tx.clear('mails' as 'things'), 'it is an outbox'],
   ['a send to a table', (tx) => tx.send('things', 'a'), 'the option outboxes has mails'],
   ['a message that is no JSON', (tx) => tx.send('mails', undefined as never), 'JSON cannot keep'],

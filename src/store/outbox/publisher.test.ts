@@ -49,6 +49,50 @@ test(
   }),
 )
 
+test(
+  'messages without a key avoid the partitions that have no leader',
+  replicated(async (place) => {
+    await addTopic(place, 'out', 8)
+    vi.spyOn(TransactionalProducer.prototype, 'transact').mockImplementation(function (
+      this: TransactionalProducer,
+      { topic, codec },
+      ...rest
+    ) {
+      const partitions = topic.partitions.map((it) =>
+        it.partitionIndex === 5 ? it : { ...it, leaderId: -1 },
+      )
+      return transact.call(this, { topic: { ...topic, partitions }, codec }, ...rest)
+    })
+    const store = await place.open(PUBLISHES)
+    for (const letter of 'abc') {
+      await send(store, letter)
+      await place.world.sleep(1000)
+    }
+    expect([(await committed(place, 'out', 5)).length, place.events()]).toEqual([3, []])
+  }),
+)
+
+test(
+  'messages without a key get past a partition 0 that fails every write',
+  replicated(async (place) => {
+    await addTopic(place, 'out', 8)
+    vi.spyOn(TransactionalProducer.prototype, 'transact').mockImplementation(function (
+      this: TransactionalProducer,
+      { topic, codec },
+      ...rest
+    ) {
+      const partitions = topic.partitions.map((it) =>
+        it.partitionIndex === 0 ? { ...it, leaderId: 99 } : it,
+      )
+      return transact.call(this, { topic: { ...topic, partitions }, codec }, ...rest)
+    })
+    const store = await place.open(PUBLISHES)
+    await send(store, 'a')
+    await place.world.sleep(120_000)
+    expect(waitingIn(store)).toBe('')
+  }),
+)
+
 test.each(['other', 'other.meta'])(
   "nothing is published to '%s', which belongs to another store",
   (topic) =>

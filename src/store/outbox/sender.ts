@@ -1,9 +1,11 @@
 /** Writes the messages and timers of one run of a transaction. */
+import { LogError } from '../../log/index.ts'
 import { checkOptions } from '../../machine/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
 import type { SendOptions } from '../contracts.ts'
 import { invalid } from '../errors.ts'
 import { checkedHeaders } from '../headers.ts'
+import type { Headers } from '../headers.ts'
 import type { StoreHost } from '../host.ts'
 import { withTrace } from '../tracing.ts'
 import { isBytes, textOf, timeOf } from '../values.ts'
@@ -26,13 +28,15 @@ import {
 } from './format.ts'
 
 const SEND_OPTIONS: OptionNames<SendOptions> = { part: true, key: true, at: true, headers: true }
+/** About what a topic takes by default. It counts the record's bytes, which its envelope makes more. */
+const MESSAGE_BYTES_MAX = 1024 * 1024
 
 /** The rows as the run sees them, in any table. */
 export interface RawRows {
   get(table: string, key: string): string | undefined
   /** Undefined deletes the row. */
   put(table: string, key: string, text: string | undefined): void
-  /** As `put`, for a key that the table has never had. It saves the search. */
+  /** As `put`, for a message's row, whose key the table has never had. Messages have a size limit of their own. */
   add(table: string, key: string, text: string): void
   count(table: string): number
 }
@@ -83,12 +87,13 @@ export class Sender {
     const box = this.#boxes.get(outbox) ?? this.#open(action, outbox)
     const content = isBytes(value) ? value : textOf(value, action)
     checkOptions(action, options, SEND_OPTIONS)
-    const { key } = options
-    if ('key' in options && typeof key !== 'string' && !isBytes(key))
-      throw invalid(action, `key is ${key === null ? key : typeof key}, need a string or bytes`)
+    const key = options.key ?? undefined
+    if ('key' in options && options.key !== null && typeof key !== 'string' && !isBytes(key))
+      throw invalid(action, `key is ${typeof key}, need a string, bytes, or null for none`)
     const { clock } = this.#host.io
     const atMs = 'at' in options ? timeOf(options.at, action, 'at', clock.wallMs()) : null
     const headers = checkedHeaders(action, options.headers)
+    checkSize(action, content, key, headers)
     const id = this.#idOf(action, outbox, box, options)
     const sequence = this.#nextSequence(box)
     const hasOptions = key !== undefined || atMs !== null || headers.length > 0
@@ -102,7 +107,7 @@ export class Sender {
     if (atMs === null) rows.add(box.envelopes, messageKey(sequence, id, box.hasDone), text)
     else {
       const dueKey = timerKey(atMs, sequence)
-      rows.put(timersTable(outbox), dueKey, timerText(id, text))
+      rows.add(timersTable(outbox), dueKey, timerText(id, text))
       this.#setTimerKeys(outbox, id, [...this.#timerKeys(outbox, id), dueKey])
     }
     return id
@@ -195,6 +200,20 @@ export class Sender {
     ;(box.parts ??= new Set()).add(part)
     return derivedId(this.#storeId, origin, outbox, part)
   }
+}
+
+/** Throws LogError TOO_LARGE. */
+function checkSize(
+  action: string,
+  content: string | Uint8Array,
+  key: string | Uint8Array | undefined,
+  headers: Headers,
+): void {
+  let sizeBytes = Buffer.byteLength(content) + Buffer.byteLength(key ?? '')
+  for (const it of headers) sizeBytes += Buffer.byteLength(it.key) + (it.value?.length ?? 0)
+  if (sizeBytes <= MESSAGE_BYTES_MAX) return
+  const message = `Cannot ${action}: the message has ${sizeBytes} bytes in its value, key and headers, allowed are ${MESSAGE_BYTES_MAX}`
+  throw new LogError('TOO_LARGE', message)
 }
 
 /** Throws LogError INVALID. */
