@@ -280,7 +280,7 @@ test('a seed fails if its second run gives another trace', async () => {
     run: (): Promise<Outcome> => Promise.resolve({ ...outcome, hash: String(runs++) }),
   }
   const lines: string[] = []
-  const bounds = { bounds: {}, secondsMax: Infinity, linesMax: 0, exhibit: null }
+  const bounds = { bounds: {}, secondsMax: Infinity, linesMax: 0, mutant: null }
   const print = (line: string): void => void lines.push(line)
   const { failures } = await runSeeds(fickle, { from: 100, count: 1, ...bounds, print })
   expect(failures).toEqual([100])

@@ -126,7 +126,7 @@ test.for(profiles)('the seeds of %s hold', async ([name, counts], { signal }) =>
     secondsMax: Infinity,
     bounds: {},
     linesMax: 40,
-    exhibit: null,
+    mutant: null,
     print: (line) => lines.push(line),
     signal,
   })

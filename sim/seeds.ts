@@ -63,10 +63,10 @@ export interface SeedsOptions {
   /** How many lines of a failed seed's trace are printed. */
   readonly linesMax: number
   /**
-   * The exhibit whose bug is patched in. The run then stops at the first failure, and does not
+   * The mutant whose bug is patched in. The run then stops at the first failure, and does not
    * shrink it.
    */
-  readonly exhibit: string | null
+  readonly mutant: string | null
   readonly print: (line: string) => void
   /** No further seed starts once it is aborted. */
   readonly signal?: AbortSignal
@@ -145,11 +145,11 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
   }
 
   async toEnd(): Promise<SeedsReport> {
-    const { from, count, secondsMax, exhibit, print, signal } = this.#options
+    const { from, count, secondsMax, mutant, print, signal } = this.#options
     const startedUs = cpuUs()
     for (let seed = from; seed < from + count; seed++) {
       if (cpuUs() - startedUs > secondsMax * 1e6 || signal?.aborted === true) break
-      if (exhibit !== null && this.#failures.length > 0) break
+      if (mutant !== null && this.#failures.length > 0) break
       await this.#one(seed)
     }
     const cpuSeconds = (cpuUs() - startedUs) / 1e6
@@ -176,14 +176,14 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
   }
 
   async #report(seed: number, outcome: Outcome): Promise<void> {
-    const { bounds, exhibit, linesMax, print } = this.#options
+    const { bounds, mutant, linesMax, print } = this.#options
     const simulation = this.#simulation
     const { failure, lastLines } = outcome
     print(`seed ${seed}: ${failure instanceof Violation ? failure.message : failure?.stack}`)
     print(`  at ${currentCommit()}: ${simulation.describe(simulation.draw(seed, bounds))}`)
-    if (exhibit !== null) {
+    if (mutant !== null) {
       for (const line of lastLines) print(`  ${line}`)
-      print(`  again: node sim/main.ts --exhibit ${exhibit} --seeds 1 --from ${seed} --lines 500`)
+      print(`  again: node sim/main.ts --mutant ${mutant} --seeds 1 --from ${seed} --lines 500`)
       return
     }
     const small = await this.#shrink(seed, outcome)

@@ -86,7 +86,7 @@ jobs:
           - seeds-1
           - seeds-2
           - seeds-3
-          - museum
+          - mutations
           - shop-1
           - shop-2
           - soak-libraries

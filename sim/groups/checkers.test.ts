@@ -1,6 +1,6 @@
 /**
  * Each checker of the groups profile fires on a history that breaks its rule, and lets the nearest
- * lawful one pass. The museum's exhibits show the same for whole runs, and `seeds.test.ts` has the seeds.
+ * lawful one pass. The mutation tests show the same for whole runs, and `seeds.test.ts` has the seeds.
  */
 import { describe, expect, test } from 'vitest'
 import { Commits } from './consumer/commits.ts'

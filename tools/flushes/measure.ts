@@ -11,7 +11,7 @@ import { SLOW_FAILURE_MS } from './search.ts'
 /** Only a test that cuts the power, or that watches or fails a flush, can miss one. */
 const MAY_NOTICE =
   /power[ -]?cut|cutPower|crash.?point|f(data)?sync|O_DSYNC|syncDirectory|'sync'|durableEnd|flush/i
-/** The nearest first. The museum is not among them: any change of timing shifts its seeds. */
+/** The nearest first. The mutation tests are not among them: they fail for any change under a patch. */
 const STAGES = [
   'src/{log/flush,embedded}/{power-cut,undone-*}.test.ts',
   'src/**/flushes.test.ts',

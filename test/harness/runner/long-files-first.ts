@@ -3,7 +3,7 @@ import type { TestSpecification } from 'vitest/node'
 
 /** From the longest kind of test file to shorter ones. The last pattern matches all the rest. */
 const KINDS = [
-  /\/sim\/(seeds|museum\/museum)\.test/,
+  /\/sim\/seeds\.test/,
   /\.e2e\.ts$/,
   // Most tests of these subjects start processes.
   /\/test\/(cli|cluster|configuration|fuzz|node|storage)\//,

@@ -16,7 +16,7 @@ const SUBJECTS: readonly Subject[] = [
     files: /^sim\/seeds\.test/,
     parts: ['of (storage|cluster|transactions|disks|cuts) ', 'of (groups|queue|backup|join) '],
   },
-  { name: 'museum', files: /^sim\/museum\// },
+  { name: 'mutations', files: /^sim\/mutations\// },
   // Ten consecutive seeds have five even ones.
   { name: 'shop', files: /^test\/package\/shop\/.*\.e2e/, parts: ['life of seed \\d*[02468] '] },
   {

@@ -1,0 +1,20 @@
+import type { Mutant } from '../mutant.ts'
+import { hasOneNode } from '../needs.ts'
+
+export const fetchOutlivesItsRight: Mutant = {
+  name: 'fetch-outlives-its-right',
+  title:
+    'A waiting Fetch is authorized only once, and gets records written after its right was removed',
+  source: 'CWE-367',
+  profile: 'security',
+  needs: hasOneNode,
+  complaint: /^authorization:/,
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/server/authorization.ts',
+      find: 'if (acls !== cachedAcls) errorCodeByTopic.clear()',
+      replace: '',
+    },
+  ],
+}

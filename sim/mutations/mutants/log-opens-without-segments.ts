@@ -1,0 +1,18 @@
+import type { Mutant } from '../mutant.ts'
+
+export const logOpensWithoutSegments: Mutant = {
+  name: 'log-opens-without-segments',
+  title: 'A log whose segments are gone opens, and gives out their offsets again',
+  source: 'Highwater',
+  profile: 'embedded',
+  needs: ({ machine }) => machine === null,
+  complaint: /^offsets again:/,
+  seeds: 10,
+  patches: [
+    {
+      file: 'src/embedded/losses/opening.ts',
+      find: 'if (loss !== null && !ignoresLoss &&',
+      replace: 'if (loss !== null && isMachine &&',
+    },
+  ],
+}
