@@ -140,10 +140,11 @@ onBothLogs((run) => {
     run(async ({ open }) => {
       const store = await open()
       const errors: unknown[] = []
+      const addLater = async (tx: Tx) => add('b', 1)(await Promise.resolve(tx))
       const forEachAsync = (before: string[]) => (tx: Tx) => {
         for (const name of before) add(name, 100)(tx)
         Promise.resolve()
-          .then(async () => add('b', 1)(await Promise.resolve(tx)))
+          .then(() => addLater(tx))
           .catch((error: unknown) => errors.push(error))
       }
       const works = [add('a', 1), forEachAsync(['a']), add('a', 1)]
@@ -166,7 +167,9 @@ onBothLogs((run) => {
         add('a', 100)(tx)
         // oxlint-disable-next-line no-misused-promises -- the mistake under test
         Array.of('b', 'c').forEach(async (name) => {
-          await world.sleep(10)
+          if (name !== 'b') {
+            await world.sleep(10)
+          }
           add(name, 1)(tx)
         })
       }
@@ -178,8 +181,6 @@ onBothLogs((run) => {
       expect(centsOf(store, 'a')).toBe(undefined)
       const log = async (line: string) => world.sleep(line.length)
       const logging = (tx: Tx) => {
-        // names.forEach(async (name) => add(name, 1)(tx))
-        void log('no "names.map(async (name) => {})" here')
         Array.of('b', 'c').forEach((name) => void log(name))
         return add('a', 1)(tx)
       }
