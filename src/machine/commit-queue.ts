@@ -3,14 +3,14 @@
  * wait: for an asynchronous schema, for an upgrade, or to be sent again, because another instance's
  * upgrade has reached the log first.
  */
-import { present } from '../base/index.ts'
+import { manualPage, present } from '../base/index.ts'
 import { within, withProcessKeptAlive } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { AppliedState } from './applied-state.ts'
 import { ofCommit } from './calls.ts'
 import { Constants } from './constants.ts'
-import { copyResult } from './encoding/copy-result.ts'
+import { copyResult, Uncopied } from './encoding/copy-result.ts'
 import type { EncodedChange } from './rules.ts'
 
 /**
@@ -97,14 +97,15 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
 
   /** Call it before the next change is applied. Returns what {@link resolve} must get. */
   takeResult(returned: unknown): unknown {
-    const { definition, state, rules } = this.#applied
+    const { definition, state } = this.#applied
     if (definition.copyResults === false) return returned
     if (definition.copyResults === undefined) this.#constants.learn(returned, state)
-    return copyResult(returned, this.#constants.known, rules.mayHoldInstances)
+    return copyResult(returned, this.#constants.known)
   }
 
   resolve(commit: Commit<Options>, result: unknown): void {
-    commit.resolve(result)
+    if (result instanceof Uncopied) commit.reject(notCopied(result))
+    else commit.resolve(result)
     this.#onAnswered()
   }
 
@@ -249,4 +250,10 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
 
 function isReady(encoding: Encoding | Promise<Encoding>): encoding is Encoding {
   return !(encoding instanceof Promise)
+}
+
+function notCopied({ reason, cause }: Uncopied): LogError {
+  const page = manualPage('docs/reference/log-details.md', 'How results are copied')
+  const message = `Cannot copy the result of apply, because ${reason}. The change is stored and applied, so do not commit it again. Return plain data, freeze the object if it is a constant, or pass copyResults: false to get the object itself: ${page}`
+  return new LogError('INVALID', message, cause, true)
 }

@@ -7,10 +7,12 @@
  * state is searched only for the first few objects with the same keys and booleans, and for the first
  * few values of each of their fields.
  */
-import { isObject, isPlain, propertiesOf } from './encoding/copy-result.ts'
+import { isConstant, isObject, isPlain, propertiesOf } from './encoding/copy-result.ts'
 import { nodeUtil } from './node-util.ts'
 
 const FEW = 8
+/** Programs keep long lists of errors, which differ only in their texts. */
+const FEW_INSTANCES = 32
 /** A constant is small. No more values of a result are looked at. */
 const VALUES_MAX = 50
 /** Results whose keys are data would be new for ever. */
@@ -40,7 +42,7 @@ export class Constants {
       removeHeld(parts, state)
       // The children come after their parents.
       for (const part of [...parts].toReversed())
-        if (childrenOf(part).every((it) => !isObject(it) || this.known.has(it)))
+        if (childrenOf(part).every((it) => this.known.has(it as object) || isConstant(it)))
           this.known.add(part)
     } catch {
       // A getter or a proxy has thrown, which must not fail the commit.
@@ -67,7 +69,7 @@ export class Constants {
       hash = (Math.imul(hash, 31) + (key.length << 12) + (key.charCodeAt(0) << 2) + flag) & 0xffffff
     }
     const shape = this.#shapeOf(hash)
-    let isNew = shape.objectCount++ < FEW
+    let isNew = shape.objectCount++ < (fields === object ? FEW : FEW_INSTANCES)
     let index = 0
     for (const key in fields) isNew = this.#noteValue(shape, index++, fields[key]) || isNew
     return isNew

@@ -121,9 +121,10 @@ export interface MachineOptions<
   extends MachineVersion<State, Change, Result, Previous, Input>, HistoryOptions {
   /**
    * By default each result of `apply` is copied before the next change is applied, so that it shares
-   * nothing with the state: plain objects, arrays, Maps, Sets, Dates, bytes and instances of your classes,
-   * but none with private fields, and no constant. With true, only a frozen object counts as a constant, so the state is never
-   * searched for others. With false, the caller gets the object itself.
+   * nothing with the state: plain objects, arrays, Maps, Sets, Dates, bytes, errors and instances of classes
+   * without methods. Constants stay as they are. For any other object, `commit` rejects although the change
+   * is stored. With true, only a frozen object counts as a constant, so the state is never searched for
+   * others. With false, the caller gets the object itself.
    */
   readonly copyResults?: boolean | undefined
   /**

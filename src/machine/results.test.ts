@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Constants } from './constants.ts'
-import { copyResult, isObject } from './encoding/copy-result.ts'
+import { copyResult, isObject, Uncopied } from './encoding/copy-result.ts'
 
 function objectsOf(root: unknown): Set<unknown> {
   const found = new Set([root].filter(isObject))
@@ -30,6 +30,7 @@ test('a copied result equals the original, and shares no object with it', async 
   const examples: Array<[unknown]> = [
     [JSON.parse('{"__proto__":{"a":1}}')],
     [Buffer.of(1)],
+    [[new URL('a:b'), /a/g, new ArrayBuffer(1)]],
     [Array.from({ length: 200 }, () => ({ list: [] }))],
   ]
   const property = fc.property(fc.anything(kinds), (result) => {
@@ -49,11 +50,12 @@ test('a result is copied with a cycle, at any depth, and from another realm', ()
   expect([objectsOf(copy).size, sharesObject(copy, first)]).toEqual([20_000, false])
 })
 
-test('a result that cannot be copied stays as it is', () => {
+test('a result whose proxy throws is reported as not copied', () => {
   const { proxy, revoke } = Proxy.revocable({}, {})
   revoke()
   new Constants().learn(proxy, {})
-  expect(copyResult(proxy) === proxy).toBe(true)
+  const { result, cause } = copyResult(proxy) as Uncopied
+  expect([result === proxy, cause instanceof TypeError]).toEqual([true, true])
 })
 
 test('a copied Error keeps its class, message and stack, and shares nothing with the state', () => {
@@ -68,31 +70,74 @@ test('a copied Error keeps its class, message and stack, and shares nothing with
   expect([copy.message, copy.stack, copy.cause]).toEqual(['too little', error.stack, { cents: 5 }])
 })
 
-test('an instance stays as it is if a copy would not work, or if it can share nothing', () => {
-  const hidden = new WeakMap<object, number>()
-  class Private {
-    readonly list = []
-    readonly #cents = 1
-    get cents() {
-      return this.#cents
+test('a copied Error has the values of getters that read private fields', () => {
+  class Refusal extends Error {
+    readonly #code = 402
+    get code() {
+      return this.#code
     }
   }
-  class Heir extends Private {}
-  class Compiled {
-    readonly list = []
-    constructor() {
-      hidden.set(this, 1)
-    }
+  const errors = [new Refusal('a'), new DOMException('b', 'AbortError')] as const
+  const copies = copyResult(errors) as typeof errors
+  expect(sharesObject(copies, errors)).toBe(false)
+  expect(copies.map(({ name, message, code }) => [name, message, code])).toEqual([
+    ['Error', 'a', 402],
+    ['AbortError', 'b', 20],
+  ])
+})
+
+test('an instance without methods is copied with its class, also the fields under symbols', () => {
+  const key = Symbol('key')
+  class Entity {
+    id = 1
   }
+  class Account extends Entity {
+    [key] = { [key]: { cents: 5 } }
+  }
+  const account = new Account()
+  const copy = copyResult(account) as Account
+  expect(copy).toStrictEqual(account)
+  expect(copy[key][key]).not.toBe(account[key][key])
+})
+
+test.for([
+  'new class Money { #cents = 1; get cents() { return this.#cents } }',
+  'new class Money extends class { #cents = 1; cents() { return this.#cents } } { list = [] }',
+  'new class Money { #cents = 1; cents = () => this.#cents }',
+  'const w = new WeakMap(); new class Money { constructor() { w.set(this, 1) } cents() { return w.get(this) } }',
+  'Object.freeze(new class Money { list = []; add() {} })',
+  'new class Money extends Map {}',
+  'new WeakMap()',
+  'Promise.resolve()',
+])('%s is reported as not copied each time, and the rest of the result is copied', (source) => {
+  const constants = new Constants()
+  for (let count = 0; count < 3; count++) {
+    const result = { list: [count], found: new Set([runInNewContext(source) as object]) }
+    constants.learn(result, { list: result.list })
+    const uncopied = copyResult(result, constants.known) as Uncopied
+    expect(uncopied.reason).toMatch(/an instance of (Money|WeakMap|Promise),/)
+    expect((uncopied.result as typeof result).list).not.toBe(result.list)
+  }
+  expect(copyResult({})).not.toBeInstanceOf(Uncopied)
+})
+
+test('frozen instances, static members, Temporal values and a list of errors keep their identity', () => {
   class Status {
-    readonly name = 'paid'
+    static readonly PAID = new Status()
+    readonly #name = 'paid'
+    toString() {
+      return this.#name
+    }
   }
-  const builtIns = [new URL('a:b'), /a/, new DOMException('a'), new Error('a')]
   const frozen = Object.freeze(new Status())
-  for (const it of [new Private(), new Heir(), new Compiled(), frozen, ...builtIns])
-    expect(copyResult(it, undefined, true)).toBe(it)
-  const status = new Status()
-  expect(copyResult(status)).toBe(status)
+  for (const it of [Status.PAID, frozen, Temporal.Instant.fromEpochMilliseconds(0)])
+    expect(copyResult(it)).toBe(it)
+  const errors = Array.from({ length: 20 }, (_, index) => new Error(`refusal ${index}`))
+  const constants = new Constants()
+  for (const it of [{ status: frozen }, ...errors]) {
+    constants.learn(it, {})
+    expect(copyResult(it, constants.known)).toBe(it)
+  }
 })
 
 test('a frozen result is copied only if a part of it can change', () => {
@@ -126,31 +171,4 @@ test('constants are found after many other results, with few passes over the sta
   const late = { reason: 'late' }
   const nested = take({ isPaid: false, status: late, account }) as Record<string, unknown>
   expect([nested['status'] === late, nested['account'] === account]).toEqual([true, false])
-})
-
-test.for([
-  [
-    "esbuild's minifier",
-    `const w=new WeakMap,a=(o,m,v)=>m.set(o,v),g=(o,m)=>m.get(o).valueOf();
-    new class{constructor(){this.list=[];a(this,w,7)}get cents(){return g(this,w)}}`,
-  ],
-  [
-    'TypeScript, for a private method',
-    `const _instances = new WeakSet()
-    new class {
-      constructor() { _instances.add(this); this.list = [] }
-      get cents() { return _instances.has(this) ? 7 : 0 }
-    }`,
-  ],
-] as const)('a result keeps the private members that %s has replaced', ([, source]) => {
-  expect((copyResult(runInNewContext(source)) as { cents: number }).cents).toBe(7)
-})
-
-test.for([
-  `class { list = []; /* this.#list */ link = 'help.#top' }`,
-  `class { list = []; plus(a) { return add(this, a) } minus(a) { return sub(this, a) } }`,
-  `class{constructor(){this.list=[]}a(e){return f(this,e)}b(e){return f(this,e)}}`,
-])('an instance of %s is copied', (source) => {
-  const instance = runInNewContext(`new ${source}`) as object
-  expect(sharesObject(copyResult(instance), instance)).toBe(false)
 })

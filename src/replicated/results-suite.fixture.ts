@@ -112,6 +112,49 @@ export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<v
     expect(await machine.commit(0)).toBe(soldOut)
   },
 
+  async 'copies an instance that apply keeps in a state of the default format'(place) {
+    class Account {
+      cents = 100
+    }
+    const apply = (state: Credit, cents: number) => {
+      if (!(state.account instanceof Account)) state.account = new Account()
+      return CREDIT.apply(state, cents)
+    }
+    const machine = await place.open({ apply })
+    const results = await chargeAtOnce(machine)
+    expect(results.map(({ account }) => account.cents)).toEqual([90, 80, 70])
+    for (const { account } of results) account.cents = 999
+    expect(machine.state.account.cents).toBe(70)
+  },
+
+  async 'rejects each call whose result cannot be copied, and goes on, as its readers do'(place) {
+    class Statement {
+      readonly #account: Credit['account']
+      constructor(account: Credit['account']) {
+        this.#account = account
+      }
+      get cents(): number {
+        return this.#account.cents
+      }
+    }
+    const apply = (state: Credit, cents: number) => ({
+      account: new Statement(CREDIT.apply(state, cents).account),
+    })
+    const machine = await place.open({ apply })
+    for (const cents of [10, 10])
+      await expect(machine.commit(cents)).rejects.toMatchObject({
+        code: 'INVALID',
+        mayBeStored: true,
+        message: expect.stringMatching(/Statement.*change is stored.*copyResults: false/) as string,
+      })
+    const balances: number[] = []
+    for await (const { result } of machine.changes(RESULTS)) balances.push(result.account.cents)
+    expect([machine.state.account.cents, balances]).toEqual([80, [90, 80]])
+    await machine.close()
+    const plain = await place.open({ apply, copyResults: false })
+    expect((await plain.commit(10)).account.cents).toBe(70)
+  },
+
   async 'gives readers the results of all versions, while it keeps all changes'(place) {
     const old = await place.open({ keepChangesMs: Infinity })
     await charge(old, 3)

@@ -1,7 +1,12 @@
 /** Copies what `apply` has returned, so that it shares no data with the state. */
 import { classOf, isRootPrototype } from '../../base/index.ts'
-import { nodeUtil } from '../node-util.ts'
-import { copyInstance, fieldsOfInstance, isCopyable } from './instances.ts'
+import {
+  copyInstance,
+  fieldsOfInstance,
+  ignoresFreezing,
+  isConstantInstance,
+  isCopiedByProperties,
+} from './instances.ts'
 
 /**
  * A result up to this size is copied by recursion. A larger one may have cycles, or be too deep for
@@ -14,30 +19,45 @@ const FROZEN_DEPTH_MAX = 5
 let objectsLeft = 0
 /** What the running call of {@link copyResult} must not copy. */
 let kept: WeakSet<object> | undefined
-let mayBeInState = false
+/** The first object that it could not copy. */
+let uncopied: object | undefined
+
+/** What {@link copyResult} returns in place of a copy. */
+export class Uncopied {
+  /** As much of the result as was copied. It may share the rest with the state. */
+  readonly result: unknown
+  /** Follows "because". */
+  readonly reason: string
+  readonly cause: unknown
+
+  constructor(result: unknown, reason: string, cause?: unknown) {
+    this.result = result
+    this.reason = reason
+    this.cause = cause
+  }
+}
 
 /**
- * Copies plain objects, arrays, Maps, Sets, Dates, bytes, and instances that may share data with the
- * state. One with private fields stays as it is, because a copy would lack them. So do `constants`, and
- * frozen objects, which the caller may compare by identity.
- *
- * @param stateHasInstances the state's format can hold instances of classes
+ * Returns a copy, or {@link Uncopied}. It never throws. `constants` and frozen objects stay as they are,
+ * because the caller may compare them by identity.
  */
-export function copyResult(
-  result: unknown,
-  constants?: WeakSet<object>,
-  stateHasInstances = false,
-): unknown {
+export function copyResult(result: unknown, constants?: WeakSet<object>): unknown {
   if (!isObject(result)) return result
   try {
     objectsLeft = SMALL_OBJECTS_MAX
     kept = constants
-    mayBeInState = stateHasInstances
-    const copy = copySmall(result)
-    return objectsLeft >= 0 ? copy : copyLarge(result)
-  } catch {
-    // A getter or a proxy has thrown. The change is applied, so its commit must not fail.
-    return result
+    const small = copySmall(result)
+    const copy = objectsLeft >= 0 ? small : copyLarge(result)
+    if (uncopied === undefined) return copy
+    const name = classOf(uncopied) || 'a class without a name'
+    return new Uncopied(
+      copy,
+      `it holds an instance of ${name}, whose methods may need private fields`,
+    )
+  } catch (error) {
+    return new Uncopied(result, 'a getter or a proxy in it has thrown', error)
+  } finally {
+    uncopied = undefined
   }
 }
 
@@ -64,18 +84,21 @@ function copyLarge(result: object): object {
   return root
 }
 
-/** True if it is frozen at every depth. Freezing does not protect a Map, a Date or bytes. */
-function isImmutable(value: unknown, depthLeft = FROZEN_DEPTH_MAX): boolean {
+/** True if it is frozen at every depth, or a constant by its class. */
+export function isConstant(value: unknown, depthLeft = FROZEN_DEPTH_MAX): boolean {
   if (!isObject(value)) return true
+  const isData = isPlain(value)
+  if (!isData && ignoresFreezing(value)) return false
+  if (!isData && isConstantInstance(value)) return true
   if (depthLeft === 0 || !Object.isFrozen(value)) return false
-  const fields = propertiesOf(value)
-  return fields !== null && Object.values(fields).every((it) => isImmutable(it, depthLeft - 1))
+  const fields = isData ? value : fieldsOfInstance(value)
+  return Object.values(fields).every((it) => isConstant(it, depthLeft - 1))
 }
 
-/** The value itself if it is plain. Null if it has more data than its properties. */
+/** The value itself if it is plain. Null if it may have more data than its properties. */
 export function propertiesOf(value: object): object | null {
   if (isPlain(value)) return value
-  return isCopyable(value) ? fieldsOfInstance(value) : null
+  return isCopiedByProperties(value) ? fieldsOfInstance(value) : null
 }
 
 /** True for an array, and for an object of no class. */
@@ -85,25 +108,16 @@ export function isPlain(value: object): boolean {
   return prototype === null || isRootPrototype(prototype)
 }
 
-/** Returns the value itself if it is a constant, or if it needs or allows no copy. */
+/** Returns the value itself if it is a constant, or cannot be copied. */
 function shallowCopy(value: object): object {
-  if (kept?.has(value) || isImmutable(value)) return value
+  if (kept?.has(value) || isConstant(value)) return value
   if (Array.isArray(value)) return value.slice()
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype === null) return Object.assign(Object.create(null) as object, value)
   if (isRootPrototype(prototype)) return { ...value }
-  const { types } = nodeUtil()
-  if (Buffer.isBuffer(value)) return Buffer.from(value)
-  if (types.isTypedArray(value)) return value.slice()
-  const name = classOf(value)
-  if (name === 'Map' && types.isMap(value)) return new Map(value)
-  if (name === 'Set' && types.isSet(value)) return new Set(value)
-  if (name === 'Date' && types.isDate(value)) return new Date(value.getTime())
-  if (!isCopyable(value)) return value
-  const mayShare =
-    (mayBeInState && !types.isNativeError(value)) ||
-    Object.values(fieldsOfInstance(value)).some(isObject)
-  return mayShare ? copyInstance(value) : value
+  const copy = copyInstance(value)
+  if (copy === null) uncopied ??= value
+  return copy ?? value
 }
 
 function replaceChildren(copy: object, copyOf: (value: object) => object): void {
@@ -121,8 +135,12 @@ function replaceChildren(copy: object, copyOf: (value: object) => object): void 
       else copy.add(entry[0])
     }
   } else if (!ArrayBuffer.isView(copy)) {
-    const fields = copy as Record<string, unknown>
+    const fields = copy as Record<string | symbol, unknown>
     for (const key in isPlain(copy) ? copy : fieldsOfInstance(copy)) {
+      const child = fields[key]
+      if (isObject(child)) fields[key] = copyOf(child)
+    }
+    for (const key of Object.getOwnPropertySymbols(copy)) {
       const child = fields[key]
       if (isObject(child)) fields[key] = copyOf(child)
     }

@@ -3,8 +3,8 @@ import { assert, present } from '../../base/index.ts'
 import { nextTurn, TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import { AppliedState, NOT_APPLIED } from '../applied-state.ts'
-import { copyResult } from '../encoding/copy-result.ts'
+import { AppliedState } from '../applied-state.ts'
+import { copyResult, Uncopied } from '../encoding/copy-result.ts'
 import { keepAll } from '../encoding/snapshot-data.ts'
 import { receivedWhole } from '../encoding/snapshot-decoder.ts'
 import { splitSnapshot } from '../format.ts'
@@ -68,13 +68,13 @@ export class Replay {
     if (this.isAtSnapshot && !signal.aborted) await this.compare()
   }
 
-  /** Applies the record at {@link end}, and returns a copy of the result. */
+  /** Applies the record at {@link end}, and returns its result, copied as far as that is possible. */
   apply(record: LogRecord): unknown {
     const { offset } = this.#machine.lastSnapshot
     if (offset > record.offset) this.#ahead.add(offset)
     const applied = present(this.#applied, 'a replay seeks first')
-    const result = applied.applyRecord(record)
-    return copyResult(result, undefined, result !== NOT_APPLIED && applied.rules.mayHoldInstances)
+    const copy = copyResult(applied.applyRecord(record))
+    return copy instanceof Uncopied ? copy.result : copy
   }
 
   /** Rejects with DIVERGED if the snapshot at {@link end} has another state. */
