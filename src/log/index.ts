@@ -99,6 +99,8 @@ export type { LogOffsetsAndSize, StoredLog } from './dirs/stored-log.ts'
 export type { VerifyFinding } from './verify/verify-segment.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'
 export type { Erasure } from './erasure/eraser.ts'
+export { NO_LOSS } from './loss/evidence.ts'
+export { recoveryTable } from './loss/recovery-table.ts'
 export { scanForDamage } from './damage/damage-scan.ts'
 export {
   decodeEpochCheckpoint,

@@ -1,4 +1,4 @@
-/** What the tests of this room share. */
+/** What the tests of this module share. */
 import { tmpdir } from 'node:os'
 import { randomUuid } from '../base/index.ts'
 import type { Clock, Disk, DiskErrorCode, DiskFile, LogFields, Telemetry } from '../io/index.ts'

@@ -614,13 +614,10 @@ export class Partitions {
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
     this.#stepAside.onDiskFull(topicId, index)
 
-  /**
-   * Removes the marker file which records that the replica's log has lost records from its end.
-   * `logEndBeforeLoss` is the log end offset before that loss, and is 0 without a marker.
-   */
+  /** Removes the marker file which records that the replica's log has lost records from its end. */
   #clearLossMarker({ topic, index }: LocalReplica): void {
     const storedLog = this.#options.logs.get(topic, index)
-    if (storedLog !== null && storedLog.logEndBeforeLoss > 0) storedLog.clearLossMarker()
+    if (storedLog !== null && storedLog.endsBeforeLoss.logEnd > 0) storedLog.clearLossMarker()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

@@ -11,8 +11,8 @@ export const emptyReplicasLead: Mutant = {
   patches: [
     {
       file: 'src/replication/log-verification/unverified-replica.ts',
-      find: "if (logEnd < input.flushedCommittedEndBeforeLoss) return { kind: 'awaitOperator' }",
-      replace: '',
+      find: 'lacksDurableRecords: logEnd < input.flushedCommittedEndBeforeLoss,',
+      replace: 'lacksDurableRecords: false,',
     },
   ],
 }

@@ -11,8 +11,8 @@ export const logOpensWithoutSegments: Mutant = {
   patches: [
     {
       file: 'src/embedded/losses/opening.ts',
-      find: 'if (loss !== null && !ignoresLoss &&',
-      replace: 'if (loss !== null && isMachine &&',
+      find: 'hasLoss: loss !== null,\n    ignoresLoss,',
+      replace: 'hasLoss: loss !== null,\n    ignoresLoss: !isMachine,',
     },
   ],
 }

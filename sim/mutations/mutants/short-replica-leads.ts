@@ -13,8 +13,8 @@ export const shortReplicaLeads: Mutant = {
   patches: [
     {
       file: 'src/replication/log-verification/verification-driver.ts',
-      find: 'if (!isUnverified) {',
-      replace: 'if (isUnverified) this.forgetReplica(topicId, index)\n    if (image.leader >= 0) {',
+      find: "if (outcome === 'lead' || outcome === 'leadAfterCrash') return true",
+      replace: 'this.forgetReplica(topicId, index)\n    if (image.leader >= 0) return true',
     },
   ],
 }

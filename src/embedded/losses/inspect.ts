@@ -1,6 +1,7 @@
 /**
- * Compares the files of an embedded log with each other. A broker can trust its checkpoints and cut
- * what it cannot read, because its peers repair that. Here the other files are the only evidence.
+ * Finds lost records and wrong checkpoints in an embedded log, by comparing its files with each other.
+ * A broker can trust its checkpoints and truncate what it cannot read, because other replicas have the
+ * records. An embedded log has no replicas, so its own files are the only evidence.
  */
 import type { Disk } from '../../io/index.ts'
 import {

@@ -1,5 +1,9 @@
-/** What an opening does with the findings of `inspect.ts`: it refuses, or repairs and warns. */
-import { manualPage } from '../../base/index.ts'
+/**
+ * Runs before an embedded log is recovered, and acts on what `inspect.ts` has found in its files. If
+ * confirmed records are missing, the opening fails unless the caller has accepted that loss. Wrong
+ * checkpoints are corrected, with a warning.
+ */
+import { manualPage, present } from '../../base/index.ts'
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import {
@@ -11,6 +15,7 @@ import {
   offsetFileName,
   readMetaProperties,
   RECOVERY_POINT_CHECKPOINT_FILE,
+  recoveryTable,
   removeCleanShutdown,
   writeDataLossMarker,
 } from '../../log/index.ts'
@@ -46,9 +51,15 @@ export async function checkBeforeRecovery(
   const isThorough = isMachine && acceptLossFrom !== undefined
   const findings = await inspectLog(disk, path, { isMachine, isThorough })
   const { loss, checkpoints } = findings
-  if (loss !== null && !ignoresLoss && (loss.offset !== acceptLossFrom || !loss.hasState))
-    throw refusalOf(path, loss, isMachine)
-  const cut = ignoresLoss || loss?.isAtStart ? null : loss
+  const outcome = recoveryTable.embeddedLogOpening.decide({
+    hasLoss: loss !== null,
+    ignoresLoss,
+    isLossAccepted: loss !== null && loss.offset === acceptLossFrom,
+    hasState: loss?.hasState === true,
+    isAtStart: loss?.isAtStart === true,
+  })
+  if (outcome === 'refuse') throw refusalOf(path, present(loss, 'a refusal has a cause'), isMachine)
+  const cut = outcome === 'truncateAndOpen' ? loss : null
   if (cut !== null) {
     // Recovery then cuts the log there, as it does after a crash.
     checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, cut.offset)

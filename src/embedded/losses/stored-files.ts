@@ -1,4 +1,7 @@
-/** Reads an embedded log's directory as recovery will find it, and changes nothing. */
+/**
+ * Reads an embedded log's files for `inspect.ts`, and changes nothing. Segments are read as recovery
+ * will see them, that is, with the writes of the commit journal applied in memory.
+ */
 import { ZERO_UUID } from '../../base/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import {

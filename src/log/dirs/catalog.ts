@@ -405,7 +405,7 @@ export class LogRegistry {
     if (this.moveDirs.has(name)) await this.moveDirs.invalidateMoveDirs(name, 'unknown')
     const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
-    stored.logEndBeforeLoss = logEndBeforeLoss
+    stored.endsBeforeLoss = { logEnd: logEndBeforeLoss, flushedCommittedEnd: 0 }
     this.#namesByDir.get(dir)?.add(stored.name)
     // The new log must not inherit the checkpoint entries of an older log with this name, nor its
     // entries in the journal (the log dir's write-ahead file).

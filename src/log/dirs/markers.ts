@@ -4,6 +4,7 @@
  */
 import { DiskError, writeDurably, writeWholeFile } from '../../io/index.ts'
 import type { AsyncDisk } from '../../io/index.ts'
+import type { EndsBeforeLoss } from '../loss/evidence.ts'
 import { CLEAN_SHUTDOWN_FILE, CONTIGUOUS_MARKER_FILE, LOST_MARKER_FILE } from '../names.ts'
 
 // `.kafka_cleanshutdown`: the log dir was closed cleanly
@@ -75,10 +76,7 @@ export async function removeContiguousMarker(disk: AsyncDisk, dirPath: string): 
 // the loss must still be known after a restart.
 
 /** Returns both offsets; 0 if the marker is missing or malformed. Throws DiskError. */
-export function readEndsBeforeLoss(
-  disk: AsyncDisk,
-  dir: string,
-): { readonly logEnd: number; readonly flushedCommittedEnd: number } {
+export function readEndsBeforeLoss(disk: AsyncDisk, dir: string): EndsBeforeLoss {
   const path = `${dir}/${LOST_MARKER_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('latin1') : ''
   const [, logEnd = 0, flushedCommittedEnd = 0] = /^(\d{1,15})(?: (\d{1,15}))?\n$/.exec(text) ?? []

@@ -2,6 +2,8 @@ import { partitionName, randomUuid } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError, nextTurn } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
+import { assessLoss, NO_LOSS } from '../loss/evidence.ts'
+import type { LossEvidence } from '../loss/evidence.ts'
 import { ignoreLogError, LogError } from '../errors.ts'
 import { closedError } from '../log-state.ts'
 import { closeLogWithoutFlush, closeLog } from '../maintenance.ts'
@@ -44,16 +46,8 @@ export class StoredLog {
   parentDir: LogDir
   /** The log, once it is open. */
   openedLog: PartitionLog | null = null
-  /**
-   * If the log has lost records: the end offset that the checkpoints had recorded for it. 0
-   * otherwise, and after {@link clearLossMarker}.
-   */
-  logEndBeforeLoss = 0
-  /**
-   * If some of the lost records were both flushed and committed: their end offset, otherwise 0. No
-   * power cut explains such a loss.
-   */
-  flushedCommittedEndBeforeLoss = 0
+  /** How far the log had reached, if it has lost records. {@link clearLossMarker} resets it. */
+  endsBeforeLoss = NO_LOSS
   readonly #options: LogManagerOptions
   readonly #origin: LogOrigin
   #topicId: Uuid | null = null
@@ -93,7 +87,7 @@ export class StoredLog {
   }
 
   /**
-   * The {@link logEndBeforeLoss} in the data loss marker (the file `highwater.lost`), available
+   * The log end offset in the data loss marker (the file `highwater.lost`), available
    * without opening the log. 0 if it cannot be read.
    */
   get persistedLogEndBeforeLoss(): number {
@@ -283,9 +277,7 @@ export class StoredLog {
     // topic share it.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
-    const marker = readEndsBeforeLoss(parentDir.disk, path)
-    const previousEnd = Math.max(this.#checkpointedEnd, marker.logEnd)
-    const flushedCommittedEnd = Math.max(this.#flushedCommittedEnd, marker.flushedCommittedEnd)
+    const evidence = this.#gatherLossEvidence()
     const loaded = await loadLog({
       env: parentDir,
       path,
@@ -304,11 +296,12 @@ export class StoredLog {
         this.#needsNoRecovery &&
         this.#options.isOnlyMetadataCopy?.() === true,
       beforeCheckpoints: async (logEnd) => {
-        if (logEnd < previousEnd) this.#reportLostRecords(logEnd, previousEnd)
-        if (logEnd < flushedCommittedEnd) this.flushedCommittedEndBeforeLoss = flushedCommittedEnd
+        const loss = assessLoss(evidence, logEnd)
+        if (loss.logEnd > this.endsBeforeLoss.logEnd) this.#reportLostRecords(logEnd, loss.logEnd)
+        this.endsBeforeLoss = loss
         const isMarkerCurrent =
-          this.logEndBeforeLoss === marker.logEnd &&
-          this.flushedCommittedEndBeforeLoss === marker.flushedCommittedEnd
+          loss.logEnd === evidence.marker.logEnd &&
+          loss.flushedCommittedEnd === evidence.marker.flushedCommittedEnd
         // If this fails, the log stays closed, and so its checkpoints go on showing the loss.
         if (!isMarkerCurrent) await this.#persistDataLossMarker()
       },
@@ -327,19 +320,24 @@ export class StoredLog {
    */
   async markLoss(offset: number): Promise<void> {
     const { logEnd = 0, durableEnd = 0, highWatermark = 0 } = this.openedLog ?? {}
-    this.logEndBeforeLoss = Math.max(this.logEndBeforeLoss, logEnd)
+    const before = this.endsBeforeLoss
     const flushedCommittedEnd = Math.min(durableEnd, highWatermark)
-    if (flushedCommittedEnd > Math.max(offset, this.flushedCommittedEndBeforeLoss))
-      this.flushedCommittedEndBeforeLoss = flushedCommittedEnd
+    this.endsBeforeLoss = {
+      logEnd: Math.max(before.logEnd, logEnd),
+      flushedCommittedEnd: Math.max(
+        before.flushedCommittedEnd,
+        flushedCommittedEnd > offset ? flushedCommittedEnd : 0,
+      ),
+    }
     await this.#persistDataLossMarker()
   }
 
   /**
-   * Clears {@link logEndBeforeLoss}, because the lost records were replicated again or their loss
+   * Clears {@link endsBeforeLoss}, because the lost records were replicated again or their loss
    * was accepted.
    */
   clearLossMarker(): void {
-    this.logEndBeforeLoss = this.flushedCommittedEndBeforeLoss = 0
+    this.endsBeforeLoss = NO_LOSS
     // A marker that stays only makes the next process compare the log with its peers again.
     if (!this.#isClosed) this.#persistDataLossMarker().catch(ignoreLogError)
   }
@@ -360,33 +358,31 @@ export class StoredLog {
     if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog') return
     const { disk, health } = this.parentDir
     const write = (): Promise<void> =>
-      writeDataLossMarker(disk, this.dir, this.logEndBeforeLoss, this.flushedCommittedEndBeforeLoss)
+      writeDataLossMarker(
+        disk,
+        this.dir,
+        this.endsBeforeLoss.logEnd,
+        this.endsBeforeLoss.flushedCommittedEnd,
+      )
     await this.withDataLossMarkerLock(() => health.withErrorHandling(write))
   }
 
-  /** The offset that the log had reached according to the checkpoints. */
-  get #checkpointedEnd(): number {
-    const { checkpoints } = this.parentDir
-    // A log that is no replica in a cluster may truncate below its high watermark, and updates the
-    // high watermark checkpoint only later. So only its recovery point is reliable.
-    const isInCluster = this.#options.topicIdOf !== undefined
-    if (!isInCluster) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
-    return checkpoints.highestOffsetOf(this.name)
-  }
-
-  /** The end of the records that were flushed and committed, according to the checkpoints. */
-  get #flushedCommittedEnd(): number {
-    const { checkpoints } = this.parentDir
-    return Math.min(
-      checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0,
-      checkpoints.offsetOf(this.name, 'highWatermark') ?? 0,
-    )
+  /** Call it before recovery, which overwrites the checkpoints. Throws DiskError. */
+  #gatherLossEvidence(): LossEvidence {
+    const { checkpoints, disk } = this.parentDir
+    return {
+      isReplica: this.#options.topicIdOf !== undefined,
+      checkpoints: {
+        logStart: checkpoints.offsetOf(this.name, 'logStart') ?? 0,
+        recoveryPoint: checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0,
+        highWatermark: checkpoints.offsetOf(this.name, 'highWatermark') ?? 0,
+      },
+      marker: readEndsBeforeLoss(disk, this.dir),
+      foundEarlier: this.endsBeforeLoss,
+    }
   }
 
   #reportLostRecords(logEnd: number, previousEnd: number): void {
-    // An earlier attempt to open the log has reported it.
-    if (this.logEndBeforeLoss === previousEnd) return
-    this.logEndBeforeLoss = previousEnd
     const message = `${this.dir} ends at offset ${logEnd}, but had reached ${previousEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records will reuse the offsets from ${logEnd} on`
     this.parentDir.telemetry.log('warn', 'log.lost', message, {
       partition: this.name,

@@ -122,12 +122,12 @@ describe('the epochs of deleted records', () => {
     for (const leaderEpoch of [0, 1, 2]) log.append(batch(), { leaderEpoch })
     log.highWatermark = 3
     const path = new RegExp(LOG_START_CHECKPOINT_FILE)
-    const mend = lives.machine.volume.inject({ path, effect: NO_SPACE, times: Infinity })
+    const removeFault = lives.machine.volume.inject({ path, effect: NO_SPACE, times: Infinity })
     await expect(lives.world.settle(log.deleteRecordsBefore(2))).rejects.toThrow(/full|space/i)
     await lives.rest()
     expect(disk.readFile(EPOCH_FILE).toString()).toBe('0\n3\n0 0\n1 1\n2 2\n')
 
-    mend()
+    removeFault()
     await lives.world.settle(log.deleteRecordsBefore(2))
     await lives.stop()
     expect(disk.readFile(EPOCH_FILE).toString()).toBe('0\n1\n2 2\n')

@@ -159,13 +159,17 @@ test('the larger journal takes no frame until its name is durable', async () => 
   const run = new Run()
   await run.begin()
   const effect = { kind: 'fail', code: 'TOO_MANY_FILES' } as const
-  const mend = run.machine.volume.inject({ operations: ['syncDirectory'], times: Infinity, effect })
+  const removeFault = run.machine.volume.inject({
+    operations: ['syncDirectory'],
+    times: Infinity,
+    effect,
+  })
   await run.until(() => run.hasGrown)
   const { frames } = run
   // These sync their segments.
   await run.commitMore(6)
   expect(run.frames).toBe(frames)
-  mend()
+  removeFault()
   await run.until(() => run.frames > frames + 1)
   await run.expectAllAfterPowerCut()
 })

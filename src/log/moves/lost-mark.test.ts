@@ -37,7 +37,7 @@ function slowDownRemovals({ io: { clock, disk } }: Scene): void {
 test('the loss of records is still known after a move and a restart', () =>
   afterLoss(async (scene) => {
     await scene.move('/b')
-    expect(await restart(scene)).toMatchObject({ logDir: '/b', logEndBeforeLoss: 99 })
+    expect(await restart(scene)).toMatchObject({ logDir: '/b', endsBeforeLoss: { logEnd: 99 } })
   }))
 
 test('the loss of records can be forgotten at any moment of a move', async () => {
@@ -58,7 +58,9 @@ test('the loss of records can be forgotten at any moment of a move', async () =>
       await sleep(scene.io.clock, 5_000)
       const errors = scene.telemetry.lines.filter(({ event }) => event === 'log.dir.failed')
       expect(errors, `after ${delayMs} ms`).toEqual([])
-      expect(await restart(scene), `after ${delayMs} ms`).toMatchObject({ logEndBeforeLoss: 0 })
+      expect(await restart(scene), `after ${delayMs} ms`).toMatchObject({
+        endsBeforeLoss: { logEnd: 0 },
+      })
     })
   }
 })

@@ -126,8 +126,8 @@ export class SwitchOver {
       writeDataLossMarker(
         target.disk,
         copy.path,
-        stored.logEndBeforeLoss,
-        stored.flushedCommittedEndBeforeLoss,
+        stored.endsBeforeLoss.logEnd,
+        stored.endsBeforeLoss.flushedCommittedEnd,
       ),
     )
     await copy.finish()

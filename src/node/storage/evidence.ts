@@ -1,11 +1,13 @@
 /**
- * Compares what a node's directories say about its past, so that a node which has run before never
- * starts as a new one. src/log/recovery/README.md lists the cases. Nothing here writes.
+ * Checks a node's directories before it starts, so that a node which has lost its metadata log, or
+ * looks for that log in the wrong directory, never starts as a new node. src/log/recovery/README.md
+ * lists the cases. The checks change no file.
  *
- * Only what a crash cannot leave counts as evidence. A broker checkpoints partitions, and gets an
- * epoch, only after its node has flushed records of the metadata log.
+ * A sign of earlier use counts only if no crash can leave it without a metadata log. For example, a
+ * broker checkpoints partitions, and gets a broker epoch, only after its node has flushed records of
+ * the metadata log.
  */
-import { manualPage } from '../../base/index.ts'
+import { manualPage, present } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
 import {
@@ -13,6 +15,7 @@ import {
   checkNoUnfinishedRestore,
   RESTORED_MARKER_FILE,
   inspectLogDir,
+  recoveryTable,
 } from '../../log/index.ts'
 import type { LogDirContents } from '../../log/index.ts'
 import {
@@ -166,15 +169,23 @@ function checkIsNew(
   // A directory without an identity holds what an operator has brought, and is no part of this node.
   const own = signs.filter(({ dir }) => dir.identity !== null)
   const [first] = own.length > 0 ? own : signs
-  if (first === undefined) return
-  const found = `${metadataPath(home)} is missing or empty, but a node has run here: ${first.text}`
+  const outcome = recoveryTable.metadataLogEmpty.decide({
+    hasSignOfUse: first !== undefined,
+    isSignInOwnDir: own.length > 0,
+    isSignInMetadataDir: own.some(({ dir }) => dir === home),
+    // Reads the stored voters only if they matter.
+    isOnlyVoter: own.length > 0 && isOnlyVoter(disk, config),
+  })
+  if (outcome === 'start') return
+  const { text } = present(first, 'only a sign of use keeps a node from starting as a new one')
+  const found = `${metadataPath(home)} is missing or empty, but a node has run here: ${text}`
   const remedy = 'Mount or restore the metadata log, or set metadata.log.dir to where it is'
-  if (own.length > 0 && isOnlyVoter(disk, config)) {
+  if (outcome === 'refuseNewCluster') {
     throw new ConfigError(
       `Cannot start as a new cluster: ${found}. ${remedy}. If it is lost, start on empty directories and copy the records from these (${manualPage('docs/operations/recovery.md', 'Directories that are no replicas')})`,
     )
   }
-  if (own.some(({ dir }) => dir === home)) {
+  if (outcome === 'refuseNewVoter') {
     throw new ConfigError(
       `Cannot start as a new voter: ${found}. ${remedy}. If it is lost, move all files out of ${home.path} and replace the node (${manualPage('docs/operations/cluster.md', 'Replace a node that is lost')})`,
     )

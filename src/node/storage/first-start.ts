@@ -1,6 +1,7 @@
 /**
- * With `CLUSTER_ID` in its environment, a new node of a cluster formats itself, as in Apache
- * Kafka's image. A voter asks its peers first.
+ * Formats the directories of a new node of a cluster, if `CLUSTER_ID` is in its environment, as Apache
+ * Kafka's container image does. A voter first asks its peers whether the cluster exists already,
+ * because a voter that has lost its disk must not start again as a new one.
  */
 import { manualPage } from '../../base/index.ts'
 import { serveHttp, sleep } from '../../io/index.ts'

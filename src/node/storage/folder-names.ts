@@ -1,6 +1,7 @@
 /**
- * Nothing expands `~` or a variable in `log.dirs`, strips its quotes, or ends it at a comment. A node
- * would take such a path as it stands, and begin empty beside its data.
+ * Recognizes paths in `log.dirs` that were written as for a shell. Highwater does not expand `~` or a
+ * variable there, strip quotes, or end the path at a comment. A node would create a directory with
+ * that literal name, and start empty instead of opening its data.
  */
 import { basename, dirname } from 'node:path'
 import type { Disk } from '../../io/index.ts'

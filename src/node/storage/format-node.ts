@@ -1,4 +1,7 @@
-/** Extracts the settings that formatting needs. The rest is checked when the node starts. */
+/**
+ * Reads from a node's configuration the settings that formatting its directories needs. The other
+ * settings are checked when the node starts.
+ */
 import { checkBrokerConfigs, planListeners } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import type { FormatNode } from '../../quorum/index.ts'

@@ -1,10 +1,11 @@
 /**
- * What a broker knew when it last ran, and which topics the cluster has deleted. It listens to the
- * metadata log while the broker catches up.
+ * Remembers which replicas a broker had when it last ran, and which topics the cluster has deleted
+ * since. It learns of the deletions from the metadata log, while the starting broker catches up.
+ * `reconcile.ts` uses both to decide which partition directories it may delete.
  *
- * Only a RemoveTopic record proves a deletion. That a topic is missing from the metadata or from a
- * snapshot does not: the controllers may have lost their log or been restored from a backup, and
- * then this broker has the last copy of the records.
+ * Only a RemoveTopic record proves a deletion. A topic that is merely missing from the metadata or
+ * from a snapshot may not have been deleted: the controllers may have lost their log or been restored
+ * from a backup, and then this broker has the last copy of the records.
  */
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'

@@ -1,3 +1,7 @@
+/**
+ * Opens a node's log dirs, and connects the storage engine to the node's settings and to the
+ * cluster's metadata, which says which logs are replicas and how each topic is configured.
+ */
 import type { BufferPool } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { cleanerWith, LogManager } from '../../log/index.ts'

@@ -1,11 +1,12 @@
 /**
- * Compares a broker's log dirs with the current metadata, after it has registered and before it
- * starts its replicas. src/log/recovery/README.md lists the cases.
+ * Compares a broker's log dirs with the current metadata, after the broker has registered and before
+ * it starts its replicas. Reports replicas whose directories are gone, deletes the logs of deleted
+ * topics, and sets aside the logs of earlier assignments. src/log/recovery/README.md lists the cases.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import { LogError } from '../../log/index.ts'
+import { LogError, recoveryTable } from '../../log/index.ts'
 import type { StoredLog } from '../../log/index.ts'
 import {
   directoryIds,
@@ -30,18 +31,25 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
   const { logs, metadata, identity, lastRun } = core
   const { image } = metadata
   const missing = logs.missing()
-  const lost = missing.flatMap((which) => {
+  const canDeclareLost = image.features.metadataVersion >= LOG_DIRECTORIES_SINCE
+  const lost: Array<TopicPartition & { readonly topicId: Uuid }> = []
+  // The creation of the new log reports the checkpoint entries that are kept.
+  const kept = new Set<string>()
+  for (const which of missing) {
     const topicId = image.topics.byName(which.topic)?.id
-    if (topicId === undefined) return []
-    // The traces of a move name their topic. Checkpoint lines may be those of an earlier one.
-    const wasHeld = which.topicId ? which.topicId === topicId : lastRun.mayHaveHeld(which, topicId)
-    if (!wasHeld) return []
-    const isHere = directoryOf(image.topics.partition(topicId, which.partition), identity.nodeId)
-    return isHere === undefined ? [] : [{ ...which, topicId }]
-  })
-  const canDeclare = image.features.metadataVersion >= LOG_DIRECTORIES_SINCE
-  if (canDeclare) {
-    for (const { topicId, partition } of lost) partitions.reportReplicaLost(topicId, partition)
+    if (topicId === undefined) continue
+    const partition = image.topics.partition(topicId, which.partition)
+    const outcome = recoveryTable.directoryMissing.decide({
+      isAssigned: directoryOf(partition, identity.nodeId) !== undefined,
+      // The remains of a move name their topic. Checkpoint entries may be those of an earlier one.
+      mayHaveHeld: which.topicId ? which.topicId === topicId : lastRun.mayHaveHeld(which, topicId),
+      canDeclareLost,
+    })
+    if (outcome !== 'forget') lost.push({ ...which, topicId })
+    if (outcome === 'keepCheckpoints') kept.add(nameOf(which))
+    if (outcome === 'declareLost') partitions.reportReplicaLost(topicId, which.partition)
+  }
+  if (canDeclareLost) {
     await metadata.when(({ topics }) =>
       lost.every(({ topicId, partition }) => {
         const directory = directoryOf(topics.partition(topicId, partition), identity.nodeId)
@@ -49,8 +57,6 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
       }),
     )
   }
-  // Without the declaration the lines stay, and the creation of the new log reports them.
-  const kept = new Set(canDeclare ? [] : lost.map(nameOf))
   const forgotten = missing.filter((which) => !kept.has(nameOf(which)))
   await Promise.all(forgotten.map((which) => logs.forgetMissing(which).catch(ignoreDiskTrouble)))
   const needed = new Set(lost.map(nameOf))

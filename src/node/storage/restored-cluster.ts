@@ -1,6 +1,7 @@
 /**
- * Keeps a node out of a restored cluster unless it is restored too. The quorum knows that cluster by
- * its new id, so a forgotten node could not join anyway: these checks give it the cause.
+ * Refuses to start a node that was not restored, in a cluster that was restored from a backup. A
+ * restored cluster has a new cluster id, so the quorum would reject such a node anyway. These checks
+ * tell the operator why.
  */
 import { partitionName } from '../../base/index.ts'
 import type { Disk } from '../../io/index.ts'

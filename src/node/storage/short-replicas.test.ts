@@ -409,13 +409,17 @@ test.each(['flushed its longer log', 'copied newer records'])(
     )
     expect(answer.topics[0]?.partitions[0]?.lowWatermark).toBe(1)
     const effect = { kind: 'delay', delayMs: 3_000 } as const
-    const mend = four.machine.volume.inject({ operations: ['sync'], path: /log-start/, effect })
+    const removeFault = four.machine.volume.inject({
+      operations: ['sync'],
+      path: /log-start/,
+      effect,
+    })
     if (story === 'copied newer records') {
       await fill(two, 2)
       await four.start()
     }
     for (const { machine } of brokers) machine.powerCut(0)
-    mend()
+    removeFault()
     for (const { machine } of brokers) machine.powerOn()
     await two.pass(LONG_MS)
     await two.start({}, [three, four])

@@ -1,7 +1,7 @@
 /**
- * Finds and deletes the partition directories that are no replicas of their node, by the metadata
- * log on its disk: `highwater log strays`. All functions fail with ConfigError, QuorumError,
- * MetadataError or DiskError.
+ * Implements `highwater log strays`, which lists and deletes strays: partition directories that are
+ * not replicas of their node. It learns the node's replicas from the metadata log on the node's disk.
+ * All functions fail with ConfigError, QuorumError, MetadataError or DiskError.
  */
 import { manualPage, partitionName } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'

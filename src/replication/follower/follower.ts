@@ -521,7 +521,7 @@ export class Follower {
   }
 
   /**
-   * Only for damage that no repair can mend. Other damage stays, because it keeps the offsets of
+   * Only for damage that no repair can fix. Other damage stays, because it keeps the offsets of
    * committed records from being used again if this replica is elected. Here the loss marker takes
    * that job: the replica may still be elected, and must then verify its log.
    */

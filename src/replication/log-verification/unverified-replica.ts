@@ -1,10 +1,12 @@
 /**
  * The state of one unverified replica: a replica that may have lost records. When it is elected
  * leader, it first compares its log with those of the other replicas, much like the unclean recovery
- * of KIP-966. This class remembers what the peers have responded, and how long to wait for each. From
- * that it decides whether to lead, to hand the leadership over to a replica with a better log, or to
- * withdraw from elections (tell the controller not to elect it). No I/O.
+ * of KIP-966. This class remembers what the peers have responded, and how long to wait for each. With
+ * those facts the recovery table decides whether to lead, to hand the leadership over to a better
+ * log, or to withdraw from elections (tell the controller not to elect the replica). No I/O.
  */
+import { present } from '../../base/index.ts'
+import { recoveryTable } from '../../log/index.ts'
 import { replicationFactorOf } from '../../metadata/index.ts'
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'
@@ -145,29 +147,41 @@ export class UnverifiedReplica {
     })
     if (bestPeerLog !== null) this.#betterLogs.set(bestPeerLog.nodeId, bestPeerLog)
     const unresponsivePeers = this.peersWithoutResult(image, cluster)
-    if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {
-      return { kind: 'probe' }
-    }
-    // A peer that has shown a better log, and is silent now, may have acknowledged records.
-    const silentLogs = unresponsivePeers.flatMap((id) => this.#betterLogs.get(id) ?? [])
+    const isResponsePending = unresponsivePeers.some(
+      (id) => input.nowMs < this.#probeDeadlineMs(id, input),
+    )
+    // A peer that has shown a better log, and stays silent now, may have acknowledged records.
+    const silentLogs = isResponsePending
+      ? []
+      : unresponsivePeers.flatMap((id) => this.#betterLogs.get(id) ?? [])
     for (const log of silentLogs)
       this.highestKnownLogEnd = Math.max(this.highestKnownLogEnd, log.logEnd)
     const { logEnd, lastEpoch } = bestPeerLog ?? localLog
-    const lacksRecords =
-      logEnd < this.highestKnownLogEnd || silentLogs.some((log) => log.lastEpoch > lastEpoch)
-    if (lacksRecords && !allowsUncleanElection && !this.#isForcedElection) {
-      if (unresponsivePeers.length > 0)
+    const outcome = recoveryTable.peersProbed.decide({
+      isResponsePending,
+      isLossAccepted: allowsUncleanElection || this.#isForcedElection,
+      lacksDurableRecords: logEnd < input.flushedCommittedEndBeforeLoss,
+      lacksRecords:
+        logEnd < this.highestKnownLogEnd || silentLogs.some((log) => log.lastEpoch > lastEpoch),
+      hasSilentPeer: unresponsivePeers.length > 0,
+      mayReuseEpoch: input.mayReuseLeaderEpoch && this.leaderEpoch === this.#firstElectedEpoch,
+      hasBetterPeer: bestPeerLog !== null,
+    })
+    switch (outcome) {
+      case 'probeAgain':
+        return { kind: 'probe' }
+      case 'awaitPeers':
         return { kind: 'withdraw', awaitedBrokers: unresponsivePeers }
-      // A power cut may take records that were not flushed yet: the topic's settings allow that.
-      if (logEnd < input.flushedCommittedEndBeforeLoss) return { kind: 'awaitOperator' }
+      // The next election bumps the leader epoch. Clients, consumer groups and the backup can tell
+      // new records from lost ones at the same offsets only if the leader epoch differs.
+      case 'renewEpoch':
+        return { kind: 'withdraw', awaitedBrokers: [] }
+      case 'handOver':
+        return { kind: 'handOver', to: present(bestPeerLog, 'a handover has a successor') }
+      case 'awaitOperator':
+      case 'lead':
+        return { kind: outcome }
     }
-    // Withdraw, so that the next election bumps the leader epoch. Clients, consumer groups and the
-    // backup can tell new records from lost ones at the same offsets only if the leader epoch
-    // differs.
-    if (lacksRecords && input.mayReuseLeaderEpoch && this.leaderEpoch === this.#firstElectedEpoch) {
-      return { kind: 'withdraw', awaitedBrokers: [] }
-    }
-    return bestPeerLog === null ? { kind: 'lead' } : { kind: 'handOver', to: bestPeerLog }
   }
 
   /**

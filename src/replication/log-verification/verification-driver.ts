@@ -2,7 +2,7 @@
  * Log verification keeps a replica that may have lost records from leading while another replica has
  * them, like Raft's election restriction. Such a replica is "unverified", for example after an
  * unclean shutdown. This file tracks a node's unverified replicas, and does the I/O for them.
- * README.md in this folder explains the design.
+ * The recovery table (`log/loss/`) makes the decisions. README.md explains the design.
  *
  * When the controller elects an unverified replica, the replica first probes the other replicas, in
  * rounds. A probe is a Fetch request that reveals the peer's last leader epoch and log end offset.
@@ -17,6 +17,7 @@ import { partitionKey, partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
+import { NO_LOSS, recoveryTable } from '../../log/index.ts'
 import type { LogManager } from '../../log/index.ts'
 import {
   assuredMinIsr,
@@ -123,46 +124,33 @@ export class LogVerification {
     this.#firstControllerContactMs = this.#env.clock.monotonicMs()
   }
 
-  /**
-   * Finds the unverified replicas among those that can be elected without catching up first:
-   * those in the ISR, the ELR (eligible leader replicas, KIP-966) or the last known ELR.
-   */
+  /** Finds the replicas that must verify their logs before they lead. */
   start(): void {
     const { nodeId, logs, clock } = this.#env
     const { topics, cluster } = this.#env.image()
     for (const topic of topics) {
       for (const image of topic.partitions) {
-        const { index, replicas, isr, elr, lastKnownElr } = image
-        // A replica that withdraws because its log is incomplete reports the sentinel directory id
-        // `MISSING_RECORDS` to the controller. Such a replica starts as withdrawn, as does one
-        // whose log dir is lost.
-        const wasWithdrawnBeforeRestart =
-          image.directories[replicas.indexOf(nodeId)] === directoryIds.MISSING_RECORDS
-        if (replicas.length < 2 && !wasWithdrawnBeforeRestart) continue
-        if (![...isr, ...elr, ...lastKnownElr].includes(nodeId)) continue
-        const hasLocalLog = logs.get(topic.name, index) !== null
-        if (
-          !this.#isEveryReplicaUnverified &&
-          hasLocalLog &&
-          isDirectoryOnline(cluster, image, nodeId)
-        )
-          continue
+        const { index, replicas, directories, isr, elr, lastKnownElr } = image
+        if (!replicas.includes(nodeId)) continue
+        const stored = logs.get(topic.name, index)
+        const outcome = recoveryTable.brokerStarted.decide({
+          isElectable: [...isr, ...elr, ...lastKnownElr].includes(nodeId),
+          // A replica withdraws by reporting this sentinel directory id to the controller.
+          wasWithdrawn: directories[replicas.indexOf(nodeId)] === directoryIds.MISSING_RECORDS,
+          hasPeers: replicas.length > 1,
+          hasLog: stored !== null,
+          isDirectoryOnline: isDirectoryOnline(cluster, image, nodeId),
+          wasCleanShutdown: !this.#isEveryReplicaUnverified,
+        })
+        if (outcome === 'skipVerification') continue
         const { unverified } = this.#getOrCreateEntry(topic.id, index)
         // Records may be missing although no checkpoint shows it, as after a power failure.
         unverified.mayHaveSilentLoss = true
-        if (
-          !wasWithdrawnBeforeRestart &&
-          (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))
-        )
-          continue
+        if (outcome === 'markUnverified') continue
         // Infinity means that the log end offset before the loss is unknown.
-        unverified.highestKnownLogEnd =
-          logs.get(topic.name, index)?.persistedLogEndBeforeLoss || Infinity
-        unverified.withdraw(
-          unverified.peersWithoutResult(image, cluster),
-          null,
-          clock.monotonicMs(),
-        )
+        unverified.highestKnownLogEnd = stored?.persistedLogEndBeforeLoss || Infinity
+        const peers = unverified.peersWithoutResult(image, cluster)
+        unverified.withdraw(peers, null, clock.monotonicMs())
       }
     }
     this.#isEveryReplicaUnverified = false
@@ -171,14 +159,15 @@ export class LogVerification {
 
   /** Call this when a partition's metadata has changed. */
   onMetadata(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
-    const unverified = this.#entries.size === 0 ? undefined : this.#findUnverified(topicId, index)
+    const unverified = this.#findUnverified(topicId, index)
     if (unverified === undefined) return
     if (leader < 0 || leader === this.#env.nodeId) return this.#scheduleRound()
     unverified.endWithdrawal()
-    // A replica outside the ISR and the ELR can return only by catching up with a leader, which
-    // checks its log. An unclean election accepts the loss. Neither case needs verification.
-    const isNotElectable = ![...isr, ...elr].includes(this.#env.nodeId)
-    if (isNotElectable || leaderRecovering) this.forgetReplica(topicId, index)
+    const outcome = recoveryTable.peerElected.decide({
+      isElectable: [...isr, ...elr].includes(this.#env.nodeId),
+      isUncleanElection: leaderRecovering,
+    })
+    if (outcome === 'skipVerification') this.forgetReplica(topicId, index)
   }
 
   /** Stops tracking a replica that has caught up, may lead, or was removed. */
@@ -191,7 +180,7 @@ export class LogVerification {
    * controller then, because that would make it electable again.
    */
   isWithdrawn(topicId: Uuid, index: number): boolean {
-    return this.#entries.size > 0 && this.#findUnverified(topicId, index)?.isWithdrawn === true
+    return this.#findUnverified(topicId, index)?.isWithdrawn === true
   }
 
   /**
@@ -203,39 +192,32 @@ export class LogVerification {
     // `leaderEpochWithPossibleLoss` is the last leader epoch in which this replica was allowed to lead
     // despite possible data loss.
     if (leader !== null || partition.leaderEpochWithPossibleLoss === image.leaderEpoch) return true
-    const stored = this.#env.logs.get(topic, index)
-    const endOffsetBeforeLoss = stored?.logEndBeforeLoss ?? 0
-    // Without its damaged end, which the follower role may be about to drop.
-    const isUnverified =
-      (endOffsetBeforeLoss > 0 && summarizeLog(log).logEnd < endOffsetBeforeLoss) ||
-      image.leaderRecovering ||
-      (this.#entries.size > 0 && this.#findUnverified(topicId, index) !== undefined)
-    if (!isUnverified) {
-      // A single replica has no peer to compare with, so it leads even if an unclean shutdown has
-      // lost unflushed records. Only record that such a loss is possible.
-      const isFirstRoleSinceOpen = partition.leaderEpoch < 0
-      if (isFirstRoleSinceOpen && image.replicas.length === 1 && !this.#wasCleanShutdown)
-        partition.leaderEpochWithPossibleLoss = image.leaderEpoch
-      return true
-    }
+    const before = this.#env.logs.get(topic, index)?.endsBeforeLoss ?? NO_LOSS
+    // Without the log's damaged end, which the follower role may be about to drop.
+    const isShort = before.logEnd > 0 && summarizeLog(log).logEnd < before.logEnd
+    const outcome = recoveryTable.elected.decide({
+      isRestoring: policy.isRestoring === true,
+      hasPeers: image.replicas.length > 1,
+      lacksDurableRecords: log.logEnd < before.flushedCommittedEnd,
+      isUnverified: isShort || this.#findUnverified(topicId, index) !== undefined,
+      isUncleanElection: image.leaderRecovering,
+      wasCleanShutdown: this.#wasCleanShutdown,
+      isFirstRole: partition.leaderEpoch < 0,
+    })
+    if (outcome === 'leadAfterCrash') partition.leaderEpochWithPossibleLoss = image.leaderEpoch
+    if (outcome === 'lead' || outcome === 'leadAfterCrash') return true
     const entry = this.#getOrCreateEntry(topicId, index)
-    entry.unverified.highestKnownLogEnd = Math.max(
-      entry.unverified.highestKnownLogEnd,
-      endOffsetBeforeLoss,
-    )
-    const isOnlyReplica = image.replicas.length === 1
-    const hasLostFlushedRecords = log.logEnd < (stored?.flushedCommittedEndBeforeLoss ?? 0)
-    // After a crash, the controller may itself mark the election of the only replica as unclean.
-    if (isOnlyReplica && hasLostFlushedRecords) entry.unverified.mayHaveSilentLoss = true
-    const canSkipVerification =
-      isOnlyReplica && !hasLostFlushedRecords && !this.#mayReuseLeaderEpoch(image)
-    // A topic that is being restored needs no verification: the restore resends what a new leader lacks.
-    if (canSkipVerification || policy.isRestoring === true) {
+    const { unverified } = entry
+    unverified.highestKnownLogEnd = Math.max(unverified.highestKnownLogEnd, before.logEnd)
+    if (outcome === 'leadWithoutVerification') {
       this.#allowToLead(entry, partition, image.leaderEpoch)
       return true
     }
-    if (entry.unverified.leaderEpoch !== image.leaderEpoch) {
-      entry.unverified.onElected(image, this.#env.clock.monotonicMs())
+    // After a crash, the controller may itself mark the election of the only replica as unclean.
+    // That must not count as an operator's consent to the loss.
+    if (outcome === 'verifyOnlyCopy') unverified.mayHaveSilentLoss = true
+    if (unverified.leaderEpoch !== image.leaderEpoch) {
+      unverified.onElected(image, this.#env.clock.monotonicMs())
       this.#backoffMs = BACKOFF_MS[0]
       this.#timer?.cancel()
       this.#timer = null
@@ -259,6 +241,7 @@ export class LogVerification {
   }
 
   #findUnverified(topicId: Uuid, index: number): UnverifiedReplica | undefined {
+    if (this.#entries.size === 0) return undefined
     return this.#entries.get(partitionKey(topicId, index))?.unverified
   }
 
@@ -346,22 +329,19 @@ export class LogVerification {
     const { cluster } = this.#env.image()
     if (unverified.highestKnownLogEnd === 0 || !cluster.isActive(nodeId)) return false
     const { uncleanLeaderElection, minInsyncReplicas } = this.#settingsOf(topic)
-    if (logs.get(topic.name, image.index) !== null) {
-      // The replica is electable, but the partition still has no leader. Offer it again: Apache
-      // Kafka's controller elects it only when its log dir is reported a second time.
-      if (!unverified.isWithdrawn) return [...image.isr, ...image.elr].includes(nodeId)
-      return (
-        uncleanLeaderElection || unverified.shouldRetryElection(image, cluster, clock.monotonicMs())
-      )
-    }
-    // The local log no longer exists. If each committed record has a second copy
-    // (`min.insync.replicas` is set above 1), no log dir here has failed, and all other replicas are
-    // online, the partition need not wait for the lost log: this replica is elected with an empty
-    // log, and hands the leadership over to the replica with the longest log.
-    const isUsable = (id: number): boolean =>
-      cluster.isActive(id) && (id === nodeId || isDirectoryOnline(cluster, image, id))
-    const hasFailedLogDir = logs.dirs.some(({ failure }) => failure !== null)
-    return minInsyncReplicas > 1 && !hasFailedLogDir && image.replicas.every(isUsable)
+    const isOnline = (id: number): boolean =>
+      cluster.isActive(id) && isDirectoryOnline(cluster, image, id)
+    const outcome = recoveryTable.leaderless.decide({
+      hasLog: logs.get(topic.name, image.index) !== null,
+      isWithdrawn: unverified.isWithdrawn,
+      isElectable: [...image.isr, ...image.elr].includes(nodeId),
+      isLossAccepted: uncleanLeaderElection,
+      isRetryDue: unverified.shouldRetryElection(image, cluster, clock.monotonicMs()),
+      requiresSecondCopy: minInsyncReplicas > 1,
+      hasFailedLogDir: logs.dirs.some(({ failure }) => failure !== null),
+      arePeersOnline: image.replicas.every((id) => id === nodeId || isOnline(id)),
+    })
+    return outcome === 'standForElection'
   }
 
   /**
@@ -426,7 +406,7 @@ export class LogVerification {
       cluster,
       localLog,
       flushedCommittedEndBeforeLoss:
-        this.#env.logs.get(topic.name, image.index)?.flushedCommittedEndBeforeLoss ?? 0,
+        this.#env.logs.get(topic.name, image.index)?.endsBeforeLoss.flushedCommittedEnd ?? 0,
       minInsyncReplicas,
       allowsUncleanElection,
       mayReuseLeaderEpoch: this.#mayReuseLeaderEpoch(image),

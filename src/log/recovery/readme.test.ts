@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest'
 import { realDisk } from '../logs.fixture.ts'
 
-const room = `${import.meta.dirname}/..`
-const table = realDisk.readFile(`${room}/recovery/README.md`).toString('utf8')
+const moduleDir = `${import.meta.dirname}/..`
+const table = realDisk.readFile(`${moduleDir}/recovery/README.md`).toString('utf8')
 
 /** File and name of the test in the last column of each row. */
 const rows = table
@@ -24,7 +24,7 @@ test('each row of the table of recovery cases names a test', () => {
 })
 
 test.each(rows)('the test of the recovery case exists: $found', ({ file, name }) => {
-  const source = realDisk.readFile(`${room}/${file}`).toString('utf8')
+  const source = realDisk.readFile(`${moduleDir}/${file}`).toString('utf8')
   // A name in quotes of its own, or the beginning of one that counts its cases.
   expect(source.includes(`'${name}'`) || source.includes(`'${name} (`)).toBe(true)
 })
