@@ -260,7 +260,7 @@ describe('in a partition without a leader, a replica', () => {
   const property = propertiesOf(recoveryTable.leaderless)
   property(
     'without a log waits unless each committed record has a second copy that is online',
-    (it) => !it.hasLog && !(it.requiresSecondCopy && it.arePeersOnline),
+    (it) => !it.hasLog && !(it.requiresSecondCopy && it.isReplicated && it.arePeersOnline),
     'wait',
   )
   property(

@@ -232,26 +232,30 @@ export const recoveryTable = {
       'isRetryDue',
       // `min.insync.replicas` is set above 1.
       'requiresSecondCopy',
+      // The partition has another replica, not counting those that a reassignment is still adding.
+      'isReplicated',
       // A log dir of this broker has failed, and may hold the log.
       'hasFailedLogDir',
       // All other replicas are on active brokers, in log dirs that are online.
       'arePeersOnline',
     ],
     [
-      // log withdrawn electable accepted retry second failed peers
       // Apache Kafka's controller elects a replica only when its log dir is reported a second time.
-      ['Y    N         Y         -        -     -      -      -', 'standForElection'],
-      ['Y    N         N         -        -     -      -      -', 'wait'],
-      ['Y    Y         -         Y        -     -      -      -', 'standForElection'],
-      ['Y    Y         -         N        Y     -      -      -', 'standForElection'],
-      ['Y    Y         -         N        N     -      -      -', 'wait'],
+      // log withdrawn electable accepted retry second replicated failed peers
+      ['Y    N         Y         -        -     -      -          -      -', 'standForElection'],
+      ['Y    N         N         -        -     -      -          -      -', 'wait'],
+      ['Y    Y         -         Y        -     -      -          -      -', 'standForElection'],
+      ['Y    Y         -         N        Y     -      -          -      -', 'standForElection'],
+      ['Y    Y         -         N        N     -      -          -      -', 'wait'],
 
       // Another replica has each committed record. So this one is elected with an empty log, and
       // then hands the leadership over to the longest log.
-      ['N    -         -         -        -     Y      N      Y', 'standForElection'],
-      ['N    -         -         -        -     Y      N      N', 'wait'],
-      ['N    -         -         -        -     Y      Y      -', 'wait'],
-      ['N    -         -         -        -     N      -      -', 'wait'],
+      ['N    -         -         -        -     Y      Y          N      Y', 'standForElection'],
+      ['N    -         -         -        -     Y      Y          N      N', 'wait'],
+      ['N    -         -         -        -     Y      Y          Y      -', 'wait'],
+      // A partition with one replica commits on that replica, whatever `min.insync.replicas` says.
+      ['N    -         -         -        -     Y      N          -      -', 'wait'],
+      ['N    -         -         -        -     N      -          -      -', 'wait'],
     ],
   ),
 } as const

@@ -4,6 +4,10 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from '../../protocol/index.ts'
 import { cluster, standalone } from './nodes.fixture.ts'
 import type { TestNode } from './nodes.fixture.ts'
 
@@ -91,6 +95,29 @@ describe('a partition whose directory is gone', () => {
     await two.electUnclean('t')
     await two.pass(2_000)
     expect([await three.produce('t'), logEndOf(two)]).toEqual([1, 2])
+  })
+
+  test('does not hand over to a replica that a reassignment has not filled yet', async () => {
+    const roles = ['controller', 'broker', 'broker'] as const
+    const [controller, two, three] = await cluster(roles, { 'min.insync.replicas': '2' })
+    await controller.start({}, [two, three])
+    await three.stop()
+    await two.create('t', [2])
+    expect(await two.produce('t')).toBe(0)
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [2, 3] }] }]
+    await two.ask((to) =>
+      to.send(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, { topics }),
+    )
+    await two.stop()
+    const saved = two.files('/a/t-0')
+    two.disk.removeTree('/a/t-0')
+    await two.start({}, [three])
+    await two.pass(2_000)
+    expect([await two.produce('t'), await three.produce('t')]).toEqual([NO_LEADER, NO_LEADER])
+    await two.stop()
+    two.restore('/a/t-0', saved)
+    await two.start()
+    expect(await two.produce('t')).toBe(1)
   })
 
   test('is still noticed after a start that did not get far', async () => {

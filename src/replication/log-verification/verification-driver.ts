@@ -23,6 +23,7 @@ import {
   assuredMinIsr,
   directoryIds,
   isDirectoryOnline,
+  replicationFactorOf,
   topicSettings,
 } from '../../metadata/index.ts'
 import type { BrokerSettings, PartitionImage, TopicImage } from '../../metadata/index.ts'
@@ -338,6 +339,7 @@ export class LogVerification {
       isLossAccepted: uncleanLeaderElection,
       isRetryDue: unverified.shouldRetryElection(image, cluster, clock.monotonicMs()),
       requiresSecondCopy: minInsyncReplicas > 1,
+      isReplicated: replicationFactorOf(image) > 1,
       hasFailedLogDir: logs.dirs.some(({ failure }) => failure !== null),
       arePeersOnline: image.replicas.every((id) => id === nodeId || isOnline(id)),
     })
