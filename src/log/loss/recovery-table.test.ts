@@ -20,7 +20,7 @@ function propertiesOf<Fact extends string, Outcome extends string>(
   table: DecisionTable<Fact, Outcome>,
 ) {
   return (title: string, given: (facts: Facts<Fact>) => boolean, ...allowed: Outcome[]): void =>
-    test(`${title}`, () => {
+    test(title, () => {
       const cases = combinationsOf(table.facts).filter(given)
       expect(cases).not.toEqual([])
       expect(cases.filter((facts) => !allowed.includes(table.decide(facts)))).toEqual([])
