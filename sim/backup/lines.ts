@@ -42,7 +42,8 @@ export class Lines {
     const store = this.#store
     const name = `the point ${pointId} of ${lineId}, which ${life.name} calls good,`
     const reader = await store.read(store.snapshot(), undefined, lineId)
-    const { problems } = await reader.verify({ id: pointId })
+    const verdict = await reader.verify({ id: pointId })
+    const problems = verdict.problems.filter(({ code }) => code !== 'GAP')
     if (problems.length > 0)
       throw new Violation('false status', `${name} has ${problems[0]?.message}`)
     const [archived, live] = [await contentsOf(reader, pointId), await life.contents()]

@@ -190,9 +190,10 @@ export class BackupScenario extends Scenario<Scene> {
   async #verify(): Promise<void> {
     const store = this.#store
     for (const snapshot of [...store.snapshots, store.snapshot()]) {
-      const verdict = await (await store.read(snapshot)).verify({})
-      if (verdict.problems.length > 0)
-        throw new Violation('verify', JSON.stringify(verdict.problems))
+      const { problems } = await (await store.read(snapshot)).verify({})
+      // The restores judge the gaps.
+      const badObjects = problems.filter(({ gap }) => gap === undefined)
+      if (badObjects.length > 0) throw new Violation('verify', JSON.stringify(badObjects))
     }
   }
 

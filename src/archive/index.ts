@@ -21,6 +21,7 @@ export type {
 export { inStoredOrder } from './reading/blocks.ts'
 export type { LogExtent } from './reading/blocks.ts'
 export { beginningOf, findArchives, findLines, warningOfLines } from './reading/find.ts'
+export { describeGap } from './reading/gaps.ts'
 export { ArchiveReader } from './reading/reader.ts'
 export { isStandIn, Salvage, withStandIns } from './reading/salvage.ts'
 export type { Hole } from './reading/salvage.ts'

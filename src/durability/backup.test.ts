@@ -32,6 +32,11 @@ const on = (change: Partial<ArchiverReport> = {}): Backup => ({
   state: 'on',
   archiver: { ...ARCHIVER, ...change },
 })
+const withRetentions = (retentionMs: number, values: ReadonlyArray<number | null>): Backup =>
+  on({
+    retentionMs,
+    brokerRetentions: values.map((value, index) => ({ brokerId: index + 1, retentionMs: value })),
+  })
 const standby = (archiverId: number | null): BackupReport => ({ role: 'standby', archiverId })
 
 describe('the state of the backup', () => {
@@ -160,6 +165,12 @@ describe('the checks', () => {
     [on({ line: { ...LINE, others: [] } }), /^$/],
     [on({ sharesDisk: true }), /^note backup-same-disk/],
     [on({ candidateIds: [1] }), /^note backup-no-takeover: broker 2$/],
+    [withRetentions(5_000, [5_000, 5_000]), /^$/],
+    [
+      withRetentions(5_000, [1_000, 5_000]),
+      /^note backup-retention-differs: broker 1: \S+=1000\W+broker 2: \S+=5000 \(counts\)$/,
+    ],
+    [withRetentions(-1, [1_000, null]), /broker 2: has not reported its value \(counts\)$/],
   ])('find what is wrong, and nothing else (%#)', (backup, wanted) => {
     expect(check(backup)).toMatch(wanted)
   })

@@ -1,4 +1,5 @@
 /** What a node knows of its cluster's backup: the answer of `GET /api/backup`. */
+import type { BrokerRetention } from '../metadata/index.ts'
 
 export type BackupReport =
   /** No broker that this node knows has `backup.url`. */
@@ -14,7 +15,10 @@ export interface ArchiverReport {
   readonly url: string
   readonly isEncrypted: boolean
   readonly intervalMs: number
+  /** The longest of {@link brokerRetentions}, or -1 while all points are kept. */
   readonly retentionMs: number
+  /** Of the brokers that have `backup.url`. An archiver of an earlier release leaves it out. */
+  readonly brokerRetentions?: readonly BrokerRetention[]
   /** The archive that is written. Missing until the archiver has opened one. */
   readonly line?: ReportedLine
   /** The newest exact point. Null while none is known, and while it is broken. */

@@ -1,10 +1,20 @@
-/** What the metadata says of the backup's archiver: which broker runs it, and its stamps. */
+/** What the metadata says of the backup's archiver: which broker runs it, its retention, and its stamps. */
 import type { BrokerImage, ClusterImage } from './image/brokers.ts'
 import { configResourceTypes } from './image/configs.ts'
 import type { ConfigResource, ConfigsImage } from './image/configs.ts'
 
-/** A broker with `backup.url` lists this feature in its registration. Its level stays 0. */
-export const BACKUP_FEATURE = 'highwater.backup'
+const BACKUP_FEATURE = 'highwater.backup'
+const RETENTION_FEATURE_PREFIX = 'highwater.backup.retention.ms='
+
+/**
+ * The features that a broker with `backup.url` lists in its registration. Their levels stay 0.
+ *
+ * The retention is part of a name because a level has only 16 bits. As part of the registration, it
+ * is stored before the broker can be elected, needs no further ACL, and lasts while the broker is down.
+ */
+export function backupFeatureNames(retentionMs: number): string[] {
+  return [BACKUP_FEATURE, RETENTION_FEATURE_PREFIX + retentionMs]
+}
 
 /** The brokers that have `backup.url`, alive or not. The oldest registration comes first. */
 export function archiverCandidates(cluster: ClusterImage): BrokerImage[] {
@@ -20,6 +30,32 @@ export function archiverCandidates(cluster: ClusterImage): BrokerImage[] {
  */
 export function electedArchiver(cluster: ClusterImage): number | null {
   return archiverCandidates(cluster).find(({ id }) => cluster.isActive(id))?.id ?? null
+}
+
+export interface BrokerRetention {
+  readonly brokerId: number
+  /** Its `backup.retention.ms`, where -1 is for ever. Null if its registration does not say. */
+  readonly retentionMs: number | null
+}
+
+/** What each candidate, alive or not, has registered with. In the order of their ids. */
+export function backupRetentions(cluster: ClusterImage): BrokerRetention[] {
+  return archiverCandidates(cluster)
+    .map(({ id, features }) => {
+      const name = features.keys().find((it) => it.startsWith(RETENTION_FEATURE_PREFIX))
+      const value = Number(name?.slice(RETENTION_FEATURE_PREFIX.length))
+      return { brokerId: id, retentionMs: Number.isInteger(value) ? value : null }
+    })
+    .sort((a, b) => a.brokerId - b.brokerId)
+}
+
+/**
+ * The retention by which the archiver deletes points, or -1 for none. It is the longest, so that no
+ * broker deletes what another would keep. A retention that is unknown may be the longest.
+ */
+export function longestRetentionMs(retentions: readonly BrokerRetention[]): number {
+  const values = retentions.map(({ retentionMs }) => retentionMs ?? -1)
+  return values.length === 0 || values.includes(-1) ? -1 : Math.max(...values)
 }
 
 // The stamps by which a cluster proves that it descends from its backup's newest point. Each broker

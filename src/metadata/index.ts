@@ -1,11 +1,14 @@
 export {
   archiverCandidates,
-  BACKUP_FEATURE,
+  backupFeatureNames,
+  backupRetentions,
   electedArchiver,
   isOnlyStamped,
+  longestRetentionMs,
   STAMPS_KEY,
   stampsIn,
 } from './archiver.ts'
+export type { BrokerRetention } from './archiver.ts'
 export { erasuresIn, erasuresOf, ERASURES_KEY, formatErasures } from './erasures.ts'
 export { formatIdReservation, idReservationsIn, RESERVED_IDS_KEY } from './schema-ids.ts'
 export type { IdReservation } from './schema-ids.ts'

@@ -12,6 +12,7 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { test } from 'vitest'
 
+import type { Verdict } from '../../src/archive/index.ts'
 import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
 import type { ArchiverReport } from '../../src/http/index.ts'
 import { ArchivingCluster, asFlags } from '../backup/archiving-cluster.ts'
@@ -20,7 +21,7 @@ import type { ClusterNode, HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { byDepth, firstSeed, isLong } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
-import { freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, projectRoot, run, runOk, temporaryFolder } from '../harness/processes.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { runRounds } from '../soak/rounds.ts'
@@ -166,7 +167,12 @@ class Upgrade implements Scene {
       gaps.filter(({ topic }) => !TRIMMED_TOPICS.includes(topic)),
       [],
     )
-    await runOk(process.execPath, [MAIN, 'backup', 'verify', '--from', this.#url])
+    const verify = [MAIN, 'backup', 'verify', '--from', this.#url, '--format', 'json']
+    const { problems } = JSON.parse((await run(process.execPath, verify)).stdout) as Verdict
+    assert.deepEqual(
+      problems.filter(({ code }) => code !== 'GAP'),
+      [],
+    )
     await this.#cluster.stop()
     assert.deepEqual(readdirSync(fileURLToPath(this.#url)), [CLUSTER_ID], 'the backup has one line')
 

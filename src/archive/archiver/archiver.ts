@@ -43,6 +43,9 @@ export class Archiver {
   readonly #waiters = new Set<Waiter>()
   #state: 'new' | 'running' | 'stopped' = 'new'
   #mirror: Mirror | null = null
+  #retentionMs: number
+  /** The retention with which the last writer was opened. */
+  #writerRetentionMs: number
   /** Of the last writer that was opened. */
   #check: Check | null = null
   /** The last failure says that the archive is gone, or cannot be opened for damage. */
@@ -70,6 +73,7 @@ export class Archiver {
     this.#deps = deps
     this.#connections = new Connections(store, source)
     this.#options = options
+    this.#retentionMs = this.#writerRetentionMs = options.retentionMs
     this.#lines = new LineFinder(deps, this.#connections.store, this.#connections.source.ancestry)
     this.#currentMs = deps.clock.monotonicMs()
   }
@@ -115,6 +119,11 @@ export class Archiver {
     })
   }
 
+  /** No cleaning begins with the old retention any more. The next round opens a writer with the new one. */
+  setRetention(retentionMs: number): void {
+    this.#retentionMs = retentionMs
+  }
+
   /** Resolves when {@link status} rests on a listing of the last few seconds. Never rejects. */
   async look(): Promise<void> {
     await this.#check?.lookNow()
@@ -152,6 +161,7 @@ export class Archiver {
   async #step(waiters: readonly Waiter[]): Promise<number> {
     const { clock } = this.#deps
     const { intervalMs } = this.#options
+    if (this.#isWriterOutdated) await this.#dropWriter()
     const mirror = this.#mirror ?? (await this.#open())
     const check = present(this.#check, 'an open writer has a check')
     if (check.isArchiveLost) await this.#findArchiveAgain(mirror.writer, check)
@@ -179,10 +189,22 @@ export class Archiver {
     return beganMs + periodMs(intervalMs, endedMs - beganMs)
   }
 
+  get #isWriterOutdated(): boolean {
+    return this.#writerRetentionMs !== this.#retentionMs
+  }
+
+  /** Drops all that no point has. A cleaning that is under way ends too. */
+  async #dropWriter(): Promise<void> {
+    const mirror = this.#mirror
+    this.#mirror = null
+    await mirror?.writer.abandon()
+  }
+
   async #open(): Promise<Mirror> {
     const { clock } = this.#deps
     const options = this.#options
-    const { id, kind, key, retentionMs, intervalMs } = options
+    const { id, kind, key, intervalMs } = options
+    const retentionMs = (this.#writerRetentionMs = this.#retentionMs)
     const { writer, others, parting } = await this.#lines.open({
       id,
       kind,
@@ -255,7 +277,7 @@ export class Archiver {
     if (event.kind === 'point') {
       this.#troubles = event.point.doubts
       this.#takePointsOf(mirror.writer)
-      if (!this.#isCleaning && mirror.isProven) void this.#clean(mirror)
+      if (!this.#isCleaning && mirror.isProven && !this.#isWriterOutdated) void this.#clean(mirror)
     }
     this.#emit(event)
   }

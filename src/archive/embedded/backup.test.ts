@@ -148,6 +148,22 @@ it('follows a log that begins anew, and reports the gap', async () => {
   expect(await restored()).toEqual(['100 (far)'])
   expect(backup.status().gaps).toMatchObject([{ offset: 1, offsetEnd: 100 }])
   expect(events).toMatchObject([{ event: 'backup.gap', level: 'info' }])
+  // The snapshot stands for the records that are gone.
+  expect((await verifyArchive({ url })).problems).toEqual([])
+})
+
+it('names records that were truncated before they were copied as a problem of the archive', async () => {
+  const { log, backup } = await start('log')
+  log.append('a')
+  const whole = await backup.archiveNow()
+  for (const value of ['b', 'c']) log.append(value)
+  await log.truncateBefore(3)
+  await backup.archiveNow()
+  expect(await verifyArchive({ url })).toMatchObject({
+    problems: [{ code: 'GAP', gap: { offset: 1, offsetEnd: 3 } }],
+    brokenPointCount: 0,
+  })
+  expect((await verifyArchive({ url, point: whole.id })).problems).toEqual([])
 })
 
 it('archives no record that is not durable', async () => {
@@ -315,6 +331,10 @@ it('archives around a damaged batch of the log, and restores the rest only on re
   await expect(backup.archiveNow()).rejects.toThrow('lacks its offsets 1 to 1')
   expect(backup.status()).toMatchObject({ point: { end: 3 }, gaps: [{ offset: 1 }] })
   await expect(restoreLog(at('b'), { url })).rejects.toMatchObject({ code: 'DAMAGED' })
+  expect(await verifyArchive({ url })).toMatchObject({
+    problems: [{ code: 'HOLE', gap: { offset: 1, offsetEnd: 2 } }],
+    newestWhole: null,
+  })
   const { missing } = await restoreLog(at('b'), { url, skipDamaged: true, onEvent() {} })
   expect(missing).toEqual([{ offset: 1, offsetEnd: 2 }])
 })

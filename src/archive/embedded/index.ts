@@ -1,7 +1,7 @@
 /** `highwater/log/backup`: backup and restore of an embedded log. See docs/guides/embedded-log.md. */
 export type { S3Settings, StoreErrorCode } from '../../io/index.ts'
 export type { ArchiveErrorCode } from '../errors.ts'
-export type { PointSummary } from '../point.ts'
+export type { Gap, PointSummary } from '../point.ts'
 export type { Problem, Verdict } from '../reading/verify.ts'
 export { startBackup } from './backup.ts'
 export type {

@@ -1,4 +1,5 @@
 /** Looks at the archives of logs. All these functions reject with BackupError. */
+import { snapshotOffsetOf } from '../../embedded/directory/index.ts'
 import { nodeClock, nodeEntropy } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import { ReadRetries } from '../folder.ts'
@@ -32,11 +33,15 @@ export function listPoints(options: ArchiveOptions): Promise<PointSummary[]> {
   })
 }
 
-/** Reads and checks an archive. Damaged and missing objects are named in the result. */
+/**
+ * Reads and checks an archive. The result's `problems` name damaged and missing objects, and the
+ * records that points lack. Truncated records are not lacking in a point that has a snapshot.
+ */
 export function verifyArchive(options: VerifyOptions): Promise<Verdict> {
   checkOptionsOf('verifyArchive', options)
   const { point, onProgress } = options
-  return withHeldArchive(options, (reader) => reader.verify({ id: point, onProgress }))
+  const isSnapshot = (name: string): boolean => snapshotOffsetOf(name) !== null
+  return withHeldArchive(options, (reader) => reader.verify({ id: point, onProgress, isSnapshot }))
 }
 
 /** The archive's retention removes nothing while `work` runs. */

@@ -16,6 +16,7 @@ import { Catalog } from './catalog.ts'
 import type { Chain } from './catalog.ts'
 import { openArchive } from './find.ts'
 import type { ReaderOptions } from './find.ts'
+import type { IsSnapshot } from './gaps.ts'
 import { Replay } from './replay.ts'
 import { verifyAll, verifyOne } from './verify.ts'
 import type { OnProgress, Verdict } from './verify.ts'
@@ -153,10 +154,12 @@ export class ArchiveReader {
   async verify(options: {
     readonly id?: string | undefined
     readonly onProgress?: OnProgress | undefined
+    /** A gap is no problem in a point that has a snapshot. Default: no file is one. */
+    readonly isSnapshot?: IsSnapshot
   }): Promise<Verdict> {
-    const { id, onProgress = () => {} } = options
-    if (id === undefined) return verifyAll(this.#archive, onProgress)
-    return verifyOne(this.#archive, await this.#chainTo(id), onProgress)
+    const { id, onProgress = () => {}, isSnapshot = () => false } = options
+    if (id === undefined) return verifyAll(this.#archive, { onProgress, isSnapshot })
+    return verifyOne(this.#archive, await this.#chainTo(id), { onProgress, isSnapshot })
   }
 
   #catalog(): Promise<Catalog> {

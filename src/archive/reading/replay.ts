@@ -36,6 +36,11 @@ export class Replay {
     return this.#use.packs
   }
 
+  /** The next step changes it. */
+  get state(): Pick<Point, 'logs' | 'files' | 'gaps'> {
+    return { logs: this.#logs, files: this.#files, gaps: this.#gaps }
+  }
+
   /** A copy that later steps leave alone. */
   toPoint(): Point {
     return {
@@ -78,8 +83,7 @@ export class Replay {
       }
       logs.set(logName, log)
     }
-    const before = { logs: this.#logs, files: this.#files, gaps: this.#gaps }
-    const freed = this.#use.apply(before, delta, packs)
+    const freed = this.#use.apply(this.state, delta, packs)
     update(this.#logs, logs)
     update(this.#files, delta.files)
     this.#gaps = delta.gaps ?? this.#gaps

@@ -1,6 +1,6 @@
 /**
- * Checks points and their packs. It holds one chain's state and a few packs at a time, and beyond
- * that a few numbers for each point and pack.
+ * Checks points and their packs, and lists the records that the points lack. It holds one chain's
+ * state and a few packs at a time, and beyond that a few numbers for each point, pack and gap.
  */
 import { crc32c, present } from '../../base/index.ts'
 import { decodePoint, getClaim, getObject } from '../archive.ts'
@@ -10,19 +10,21 @@ import type { ArchiveError } from '../errors.ts'
 import type { PointBody } from '../format/bodies.ts'
 import { BASES, PACKS, placeOfId, summaryOf } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
-import type { Pack, PointSummary } from '../point.ts'
+import type { Gap, Pack, PointSummary } from '../point.ts'
 import { ahead } from './blocks.ts'
 import { Catalog, readFloor } from './catalog.ts'
 import type { Chain } from './catalog.ts'
+import { describeGap, GapCollector } from './gaps.ts'
+import type { IsSnapshot, Span } from './gaps.ts'
 import { Replay } from './replay.ts'
 
 export interface Verdict {
   /** Empty if all is well. */
   readonly problems: readonly Problem[]
   readonly pointCount: number
-  /** The points that need a damaged or missing object. */
+  /** The points that need a damaged or missing object, or have a hole. */
   readonly brokenPointCount: number
-  /** The newest exact point that needs none. */
+  /** The newest exact point that is not broken. It may have a gap, which a restore accepts. */
   readonly newestWhole: PointSummary | null
   readonly packCount: number
   /** The size of these packs. */
@@ -30,12 +32,18 @@ export interface Verdict {
 }
 
 export interface Problem {
-  /** Its key in the store. */
+  /** The key in the store of the bad object, or of the first point that has the gap or hole. */
   readonly object: string
-  readonly code: 'DAMAGED' | 'MISSING'
-  /** A sentence that names the object. */
+  /**
+   * `GAP`: records were deleted before they were archived. `HOLE`: the archiver could not read
+   * records, and a restore treats them as damage.
+   */
+  readonly code: 'DAMAGED' | 'MISSING' | 'GAP' | 'HOLE'
+  /** A sentence that names the object, or the records that are lacking. */
   readonly message: string
-  /** The listed points that need it: how many, the oldest and the newest. Null if none does. */
+  /** The records that are lacking. Only for `GAP` and `HOLE`. */
+  readonly gap?: Gap
+  /** The listed points that it affects: how many, the oldest and the newest. Null if there is none. */
   readonly points: {
     readonly count: number
     readonly first: PointSummary
@@ -45,10 +53,9 @@ export interface Problem {
 
 export type OnProgress = (doneBytes: number, totalBytes: number) => void
 
-/** Points by their indexes. */
-interface Span {
-  from: number
-  end: number
+export interface VerifySettings {
+  readonly onProgress: OnProgress
+  readonly isSnapshot: IsSnapshot
 }
 
 const POINTS_AHEAD = 8
@@ -59,22 +66,28 @@ const PIECE_BYTES = 16 * 1024 * 1024
 export async function verifyOne(
   archive: Archive,
   chain: Chain,
-  onProgress: OnProgress,
+  { onProgress, isSnapshot }: VerifySettings,
 ): Promise<Verdict> {
-  const verification = new Verification(archive)
+  const verification = new Verification(archive, isSnapshot)
   const replay = new Replay(archive)
   const span = { from: 0, end: 1 }
-  verification.points.push(summaryOf(present(chain.at(-1), 'a chain has a point')))
+  const point = present(chain.at(-1), 'a chain has a point')
+  verification.points.push(summaryOf(point))
   const result = await orDamage(() => replay.run(chain))
   if (isDamage(result)) verification.report(result, [span])
-  else
+  else {
+    verification.gaps.note(0, point.key, replay.state)
     for (const [name, pack] of replay.packs)
       verification.packs.set(name, { ...pack, spans: [span] })
+  }
   return verification.finish(onProgress)
 }
 
-export async function verifyAll(archive: Archive, onProgress: OnProgress): Promise<Verdict> {
-  const verification = new Verification(archive)
+export async function verifyAll(
+  archive: Archive,
+  { onProgress, isSnapshot }: VerifySettings,
+): Promise<Verdict> {
+  const verification = new Verification(archive, isSnapshot)
   const catalog = await Catalog.read(archive.folder)
   const { floor, bases } = catalog
   if (floor !== '' && bases[0]?.place !== floor) verification.expect({ place: floor, key: null })
@@ -99,6 +112,7 @@ async function orDamage<T>(work: () => T | Promise<T>): Promise<T | ArchiveError
 class Verification {
   readonly points: PointSummary[] = []
   readonly packs = new Map<string, Pack & { readonly spans: Span[] }>()
+  readonly gaps: GapCollector
   readonly #archive: Archive
   /** By object. */
   readonly #faults = new Map<string, { error: ArchiveError; spans: Span[]; run: string | null }>()
@@ -106,7 +120,8 @@ class Verification {
   readonly #expected = new Map<string, string | null>()
   #last: PointName | null = null
 
-  constructor(archive: Archive) {
+  constructor(archive: Archive, isSnapshot: IsSnapshot) {
+    this.gaps = new GapCollector(isSnapshot)
     this.#archive = archive
   }
 
@@ -168,15 +183,29 @@ class Verification {
     const expiredCount = this.points.findLastIndex((point) => !isListed(point)) + 1
     const isBroken = new Uint8Array(this.points.length)
     const problems: Problem[] = []
-    for (const [object, fault] of this.#faults) {
-      const spans = fault.spans
+    const listedOf = (spans: readonly Span[]): Span[] =>
+      spans
         .map(({ from, end }) => ({ from: Math.max(from, expiredCount), end }))
         .filter(({ from, end }) => from < end)
+    for (const [object, fault] of this.#faults) {
+      const spans = listedOf(fault.spans)
       if (spans.length === 0 && fault.spans.length > 0) continue
       if (fault.run !== null && fault.run < floor && !floor.startsWith(fault.run)) continue
       for (const { from, end } of spans) isBroken.fill(1, from, end)
       const code = fault.error.code === 'MISSING' ? 'MISSING' : 'DAMAGED'
       problems.push({ object, code, message: fault.error.message, points: this.#pointsOf(spans) })
+    }
+    for (const { gap, isHole, pointKey, spans: all } of this.gaps.found) {
+      const spans = listedOf(all)
+      if (spans.length === 0) continue
+      if (isHole) for (const { from, end } of spans) isBroken.fill(1, from, end)
+      problems.push({
+        object: this.#archive.folder.pathOf(pointKey),
+        code: isHole ? 'HOLE' : 'GAP',
+        message: describeGap(gap, isHole, `the log ${gap.log}`),
+        gap,
+        points: this.#pointsOf(spans),
+      })
     }
     const isWhole = (point: PointSummary, index: number) =>
       point.isExact && index >= expiredCount && isBroken[index] === 0
@@ -195,6 +224,7 @@ class Verification {
     const freed = await orDamage(() => replay.apply(name, body))
     if (isDamage(freed)) return freed
     const index = this.points.length
+    this.gaps.note(index, name.key, replay.state)
     for (const [packName, pack] of body.packs) {
       if (!replay.packs.has(packName)) continue
       const need = this.packs.getOrInsertComputed(packName, () => ({ ...pack, spans: [] }))

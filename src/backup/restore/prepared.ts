@@ -136,7 +136,8 @@ async function refuseDamagedPoint(
   onNote: (message: string) => void,
 ): Promise<void> {
   onNote(`Reading all of the point ${id}, before the earlier data is deleted`)
-  const { problems } = await reader.verify({ id })
+  // The old data does not have the records of a gap either.
+  const problems = (await reader.verify({ id })).problems.filter(({ code }) => code !== 'GAP')
   if (problems.length === 0) return
   const found = someOf(
     problems.map(({ message }) => message),

@@ -66,6 +66,7 @@ export function startArchiving(io: Io, setup: ArchiverSetup, broker: BrokerSide)
         return { ...reporter.status(withEnds), sharesDisk: isOnLogDisk }
       },
       setBegun: async (value) => void (isBegun = value),
+      setRetention: async (value) => (await opening).archiver.setRetention(value),
       stop: async (finalPointMs) => (await opening).archiver.stop({ finalPointMs }),
     },
     ended: failed.promise,

@@ -2,7 +2,7 @@
 import { crc32c } from '../../base/index.ts'
 import type { ArchiverReport } from '../../http/index.ts'
 import type { Io, StoreSettings } from '../../io/index.ts'
-import { archiverCandidates, electedArchiver } from '../../metadata/index.ts'
+import { backupRetentions, electedArchiver, longestRetentionMs } from '../../metadata/index.ts'
 import type { BrokerAccess } from '../source/local-broker.ts'
 import { BegunMark } from './begun-mark.ts'
 import { BackupEventLog } from './event-log.ts'
@@ -19,7 +19,7 @@ import type { FollowedMetadata } from './views.ts'
 const FINAL_POINT_MS = 3_000
 
 /** What the service needs of its node. */
-export interface BackupNode extends Omit<ArchiverSetup, 'isBegun'>, MarkingNode {
+export interface BackupNode extends Omit<ArchiverSetup, 'isBegun' | 'retentionMs'>, MarkingNode {
   readonly io: Io
   readonly metadata: FollowedMetadata & { onChange(listener: () => void): void }
   readonly interBrokerName: string
@@ -33,6 +33,8 @@ export class BackupService {
   #elected: { readonly supervisor: ArchiverSupervisor; readonly removeMetrics: () => void } | null =
     null
   #isStopped = false
+  /** The longest of all brokers' retentions, which the archiver uses. */
+  #retentionMs = -1
 
   constructor(node: BackupNode, launch: Launch) {
     this.#node = node
@@ -53,15 +55,16 @@ export class BackupService {
     if (this.#elected === null) return null
     const status = await this.#elected.supervisor.refresh(withEnds)
     const { line, point, condition, checkedAtMs, sharesDisk, ageMs, troubles, gaps } = status
-    const { nodeId, store, key, intervalMs, retentionMs, checkIntervalMs, metadata } = this.#node
-    const candidates = archiverCandidates(metadata.image.cluster)
+    const { nodeId, store, key, intervalMs, checkIntervalMs, metadata } = this.#node
+    const brokerRetentions = backupRetentions(metadata.image.cluster)
     return {
       role: 'archiver',
       archiverId: nodeId,
       url: store.url,
       isEncrypted: key !== undefined,
       intervalMs,
-      retentionMs,
+      retentionMs: this.#retentionMs,
+      brokerRetentions,
       ...(line && { line }),
       point,
       condition,
@@ -70,7 +73,7 @@ export class BackupService {
       ageMs,
       troubles,
       gaps,
-      candidateIds: candidates.map(({ id }) => id).sort((a, b) => a - b),
+      candidateIds: brokerRetentions.map(({ brokerId }) => brokerId),
     }
   }
 
@@ -83,6 +86,7 @@ export class BackupService {
 
   #follow(): void {
     this.#begun.follow()
+    this.#followRetention()
     const { io, metadata, nodeId } = this.#node
     const isElected = electedArchiver(metadata.image.cluster) === nodeId
     if (this.#isStopped || isElected === this.isArchiver) return
@@ -91,25 +95,26 @@ export class BackupService {
     void this.#resign(0)
   }
 
+  #followRetention(): void {
+    const retentionMs = longestRetentionMs(backupRetentions(this.#node.metadata.image.cluster))
+    if (retentionMs === this.#retentionMs) return
+    this.#retentionMs = retentionMs
+    this.#elected?.supervisor.setRetention(retentionMs)
+  }
+
   #takeOver(): void {
-    const { io, nodeId, clusterId, store, key, intervalMs, retentionMs } = this.#node
+    const { io, nodeId, clusterId, store, key, intervalMs } = this.#node
     const how = key === undefined ? 'without encryption' : 'encrypted'
     const message = `Broker ${nodeId} archives the cluster's backup to ${store.url}, ${how}`
     io.telemetry.log('info', 'backup.elected', message, { url: store.url })
     const { checkIntervalMs, logDirs } = this.#node
-    const setup = {
-      nodeId,
-      clusterId,
-      store,
-      key,
-      intervalMs,
-      retentionMs,
-      checkIntervalMs,
-      logDirs,
-    }
+    const setup = { nodeId, clusterId, store, key, intervalMs, checkIntervalMs, logDirs }
     const broker = this.#brokerSide()
     const supervisor = new ArchiverSupervisor(io, () =>
-      this.#launch({ ...setup, isBegun: this.#begun.isSet }, broker),
+      this.#launch(
+        { ...setup, retentionMs: this.#retentionMs, isBegun: this.#begun.isSet },
+        broker,
+      ),
     )
     this.#elected = { supervisor, removeMetrics: registerArchiverMetrics(io, supervisor) }
   }

@@ -25,6 +25,7 @@ export interface ArchiverSide {
   /** @param withEnds a person asks, so the answer rests on a new listing if the store is quick */
   status(withEnds: boolean): Promise<BackupStatus>
   setBegun(isBegun: boolean): Promise<void>
+  setRetention(retentionMs: number): Promise<void>
   /** Tries a last point for that long. */
   stop(finalPointMs: number): Promise<void>
 }

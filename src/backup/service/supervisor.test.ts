@@ -25,7 +25,12 @@ test('a thread that crashes starts again, promises no point meanwhile, and neith
   const launch = (): RunningArchiver => {
     const status = async () => answers[crashes.length - 1] ?? new Promise<never>(() => {})
     return {
-      peer: { status, setBegun: async () => {}, stop: () => new Promise(() => {}) },
+      peer: {
+        status,
+        setBegun: async () => {},
+        setRetention: async () => {},
+        stop: () => new Promise(() => {}),
+      },
       ended: new Promise((resolve) => crashes.push(resolve)),
       end() {},
     }

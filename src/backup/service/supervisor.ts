@@ -75,6 +75,11 @@ export class ArchiverSupervisor {
     this.#running?.peer.setBegun(isBegun).catch(() => {})
   }
 
+  setRetention(retentionMs: number): void {
+    // A new thread gets the value with its setup.
+    this.#running?.peer.setRetention(retentionMs).catch(() => {})
+  }
+
   /** Never rejects, and takes little longer than `finalPointMs` whatever the archiver does. */
   async end(finalPointMs: number): Promise<void> {
     const running = this.#running

@@ -34,6 +34,7 @@ export function checkBackup({ backup, brokers, nowMs }: BackupFacts, ageMsMax?: 
     ...overdueCheck(archiver, nowMs),
     ...sharedDisk(archiver),
     ...bystanders(archiver, brokers),
+    ...unequalRetentions(archiver),
   ]
 }
 
@@ -165,4 +166,19 @@ function bystanders({ candidateIds }: ArchiverReport, brokers: readonly Broker[]
       advice: 'Give all brokers the same backup.* settings, and restart them one by one',
     },
   )
+}
+
+function unequalRetentions({ retentionMs, brokerRetentions = [] }: ArchiverReport): Finding[] {
+  if (new Set(brokerRetentions.map((it) => it.retentionMs)).size < 2) return []
+  const evidence = brokerRetentions.map(({ brokerId, retentionMs: ownMs }) => {
+    const value = ownMs === null ? 'has not reported its value' : `backup.retention.ms=${ownMs}`
+    return `broker ${brokerId}: ${value}${(ownMs ?? -1) === retentionMs ? ' (counts)' : ''}`
+  })
+  return findingOf(evidence, {
+    check: 'backup-retention-differs',
+    severity: 'note',
+    problem: `The brokers disagree about the backup's retention. The longest counts, so points are kept for ${retentionMs < 0 ? 'ever' : formatAgo(retentionMs)}`,
+    advice:
+      "Give all brokers the same backup.retention.ms, and restart them one by one. A broker that is gone for good counts until 'highwater broker unregister <id>'",
+  })
 }

@@ -7,6 +7,7 @@ import { checkDisks } from './disk-checks.ts'
 import { checkLoad } from './load-checks.ts'
 import { checkLogs } from './log-checks.ts'
 import { checkRecords } from './record-checks.ts'
+import { checkRetention } from './retention-checks.ts'
 import { checkStalls } from './stall-checks.ts'
 import { checkStores } from './store-checks.ts'
 import { bySeverity } from './finding.ts'
@@ -19,6 +20,7 @@ export function diagnose(facts: ClusterFacts): Finding[] {
   return [
     ...checkStalls(facts),
     ...checkCluster(facts),
+    ...checkRetention(facts),
     ...checkTopics(facts),
     ...checkRecords(facts),
     ...checkDisks(facts),

@@ -19,6 +19,7 @@ import { findHanging } from '../../client/transactions/index.ts'
 import { DETECTOR_KEYS } from '../../liveness/index.ts'
 import type { LogStatus } from '../../replicated/inspect/index.ts'
 import { SHARED_KEYS } from '../checks/cluster-checks.ts'
+import { DELETING_KEYS } from '../checks/retention-checks.ts'
 import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts, StoreFacts } from './cluster-facts.ts'
@@ -207,6 +208,7 @@ async function brokerFacts(
     settings: await ask('Configuration', async () =>
       brokerSettings(await client.node(id), id, [
         ...SHARED_KEYS,
+        ...DELETING_KEYS,
         ...DETECTOR_KEYS,
         ...INTERNAL_TOPIC_KEYS,
       ]),

@@ -2,7 +2,7 @@
 import type { Uuid } from '../../base/index.ts'
 import type { RequestOf } from '../../controller/index.ts'
 import type { LogManager } from '../../log/index.ts'
-import { BACKUP_FEATURE, securityProtocolIds, supportedFeatures } from '../../metadata/index.ts'
+import { backupFeatureNames, securityProtocolIds, supportedFeatures } from '../../metadata/index.ts'
 import type { BrokerRegistrationRequest } from '../../protocol/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 
@@ -28,7 +28,7 @@ export function registrationRequest(
     clusterId,
     incarnationId,
     listeners: advertisedListeners(registration),
-    features: [...featureRanges(), ...backupFeature(config)],
+    features: [...featureRanges(), ...backupFeatures(config)],
     rack: config.settings.get('broker.rack'),
     isMigratingZkBroker: false,
     logDirs: directories.sort(),
@@ -47,9 +47,10 @@ function advertisedListeners({ config, ports }: Registration) {
 }
 
 /** A controller accepts a feature that it does not know if the range includes level 0. */
-function backupFeature({ settings }: NodeConfig) {
+function backupFeatures({ settings }: NodeConfig) {
   if (settings.get('backup.url') === '') return []
-  return [{ name: BACKUP_FEATURE, minSupportedVersion: 0, maxSupportedVersion: 1 }]
+  const names = backupFeatureNames(settings.get('backup.retention.ms'))
+  return names.map((name) => ({ name, minSupportedVersion: 0, maxSupportedVersion: 1 }))
 }
 
 /** The feature ranges of a broker's or controller's registration. */

@@ -30,7 +30,6 @@ test('the variables of the image set it up', () => {
     key: undefined,
     checkIntervalMs: 604_800_000,
     intervalMs: 10_000,
-    retentionMs: -1,
   })
 })
 

@@ -6,8 +6,6 @@ export interface BackupSettings {
   readonly store: StoreSettings
   readonly key: Buffer | undefined
   readonly intervalMs: number
-  /** -1 keeps every point. */
-  readonly retentionMs: number
   /** -1 reads nothing back. */
   readonly checkIntervalMs: number
 }
@@ -25,7 +23,6 @@ export function backupSettingsOf(settings: BrokerSettings): BackupSettings | nul
     store: { url, s3: s3SettingsOf(settings) },
     key: backupKeyOf(settings),
     intervalMs: settings.get('backup.interval.ms'),
-    retentionMs: settings.get('backup.retention.ms'),
     checkIntervalMs: settings.get('backup.check.interval.ms'),
   }
 }

@@ -1,6 +1,8 @@
 import type { Command } from 'commander'
+import { describeGap } from '../../../archive/index.ts'
 import type { Problem, Verdict } from '../../../archive/index.ts'
-import { formatSize, isoTime } from '../../../base/index.ts'
+import { partitionOfLog } from '../../../backup/index.ts'
+import { formatSize, isoTime, partitionName } from '../../../base/index.ts'
 import {
   examples,
   failPartly,
@@ -25,7 +27,7 @@ export function register(backup: Command): void {
     backup
       .command('verify')
       .description(
-        'Read the archive and check every object; exit with 1 if one is damaged or missing',
+        'Read the archive and check every object; exit with 1 if one is damaged or missing, or if a point lacks records',
       ),
   )
     .option('--point <id>', 'only what this point needs (default: all points)')
@@ -68,10 +70,12 @@ async function verify({ reader }: OpenArchive, options: VerifyOptions): Promise<
 
 function linesOf(verdict: Verdict): string[] {
   const { problems, pointCount, brokenPointCount, newestWhole, packCount, sizeBytes } = verdict
-  const outcome =
-    problems.length === 0
-      ? 'nothing is damaged or missing'
-      : `${brokenPointCount} of the points cannot be restored`
+  const gapCount = problems.filter(({ code }) => code === 'GAP').length
+  const faults = [
+    ...(gapCount < problems.length ? [`${brokenPointCount} of the points cannot be restored`] : []),
+    ...(gapCount > 0 ? [`the backup has ${gapCount} gap(s)`] : []),
+  ]
+  const outcome = faults.join(', and ') || 'nothing is damaged or missing'
   return [
     ...problems.map(problemLine),
     `Checked ${pointCount} point(s) and ${packCount} pack(s), ${formatSize(sizeBytes)}: ${outcome}`,
@@ -81,8 +85,16 @@ function linesOf(verdict: Verdict): string[] {
   ]
 }
 
-function problemLine({ message, points }: Problem): string {
-  if (points === null) return oneLine(message)
-  const { count, first, last } = points
-  return `${oneLine(message)}. Needed by ${count} point(s), from ${isoTime(first.timeMs)} to ${isoTime(last.timeMs)}`
+function problemLine(problem: Problem): string {
+  const message = oneLine(messageOf(problem))
+  if (problem.points === null) return message
+  const { count, first, last } = problem.points
+  const relation = problem.gap === undefined ? 'Needed by' : 'That affects'
+  return `${message}. ${relation} ${count} point(s), from ${isoTime(first.timeMs)} to ${isoTime(last.timeMs)}`
+}
+
+/** Names the partition of a gap as the other commands do, in place of its log in the archive. */
+function messageOf({ code, message, gap }: Problem): string {
+  const partition = gap && partitionOfLog(gap.log)
+  return partition ? describeGap(gap, code === 'HOLE', partitionName(partition)) : message
 }

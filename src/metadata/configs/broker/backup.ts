@@ -20,7 +20,7 @@ export const backupConfigs = {
     ...OWN,
     min: 1000,
     or: -1,
-    doc: 'How far back in time the cluster can be restored; -1 keeps every point. The newest exact point always stays.',
+    doc: 'How far back in time the cluster can be restored; -1 keeps every point. The newest exact point always stays. The longest value among the registered brokers with backup.url counts, even if that broker is down.',
   }),
   'backup.check.interval.ms': long(604_800_000, {
     ...OWN,
