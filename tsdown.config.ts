@@ -67,7 +67,7 @@ const libraries: Rolldown.Plugin = {
 const common = {
   platform: 'node',
   plugins: [asciiOnly, builtinsOnDemand, importTracedFiles],
-  target: 'node26.0',
+  target: 'node26.14',
   // Only the server's build lists its libraries, so no other may bundle one that it lacks.
   deps: { onlyBundle: [] },
   inputOptions: {

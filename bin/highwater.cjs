@@ -13,9 +13,10 @@ function fail(message) {
   process.exit(1)
 }
 
+// Only the major version counts: Bun and Deno report an earlier Node 26, on which Highwater runs too.
 if (parseInt(process.versions.node, 10) < 26) {
   fail(
-    'highwater needs Node.js 26 or later; this is ' +
+    'highwater needs Node.js 26.14 or later; this is ' +
       process.version +
       '. Get it from https://nodejs.org/ or your package manager.',
   )

@@ -134,6 +134,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 26
+          node-version: ^26.14.0
       - run: npm ci
       - run: npm run test:smoke

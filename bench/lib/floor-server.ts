@@ -9,7 +9,6 @@
  * Files are as large, and about as many, as the segments of the nodes beside it: memory that was just freed is cheaper to write to than any other, and
  * what is soon removed the kernel never writes to the device.
  */
-import { crc32c as crc32cOf } from '@node-rs/crc32'
 import {
   fdatasync,
   fdatasyncSync,
@@ -23,6 +22,7 @@ import {
 import { createServer } from 'node:net'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import { crc32c as crc32cOf } from './native-crc.ts'
 
 const SEGMENT_BYTES = 64 * 1024 * 1024
 const SEGMENTS = 24

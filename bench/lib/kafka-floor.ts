@@ -6,7 +6,6 @@
  *
  * Every topic exists and has the same partitions. No batch is looked into, no offset kept on disk, no producer known.
  */
-import { crc32c as crc32cOf } from '@node-rs/crc32'
 import { openSync, writeSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
@@ -24,6 +23,7 @@ import {
 import type { RequestFrame } from '../../src/protocol/index.ts'
 import { FrameReader } from '../../src/rpc/index.ts'
 import type { Message } from '../../src/wire/index.ts'
+import { crc32c as crc32cOf } from './native-crc.ts'
 
 const NODE_ID = 1
 const PARTITIONS = 4

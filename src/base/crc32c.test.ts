@@ -29,7 +29,7 @@ describe('crc32c', () => {
     const bytes = new Prng(8).bytes(150_000)
     expect(foldForCrc32c(bytes, 0)).toHaveLength(5275)
     // Around the threshold, and around the size that leaves nothing for a third piece.
-    const edges = [20_480, 65_536 + 5275].flatMap((size) => [-1, 0, 1, 65].map((by) => size + by))
+    const edges = [16_384, 65_536 + 5275].flatMap((size) => [-1, 0, 1, 65].map((by) => size + by))
     for (const [start, size] of [...edges, 100_000, 149_000].entries()) {
       const wanted = oracle.buf(bytes.subarray(0, start + size)) >>> 0
       expect(crc32c(bytes, start, start + size, crc32c(bytes, 0, start)), `${size}`).toBe(wanted)
@@ -42,6 +42,19 @@ describe('crc32c', () => {
       const joined = joinCrc32c(crc32c(bytes, 0, cut), crc32c(bytes, cut), bytes.length - cut)
       expect(joined, `${cut}`).toBe(oracle.buf(bytes) >>> 0)
     }
+  })
+
+  it.for(['has', 'lacks'])('takes zlib.crc32c only if the runtime %s it', async (runtime) => {
+    const zlib = process.getBuiltinModule('node:zlib') as unknown as { crc32c: () => number }
+    const native = vi.fn(zlib.crc32c)
+    vi.resetModules()
+    const fresh = await import('./crc32c.ts')
+    using _ = vi
+      .spyOn(process, 'getBuiltinModule')
+      .mockReturnValueOnce(runtime === 'has' ? { crc32c: native } : {})
+    const bytes = new Prng(10).bytes(5_000)
+    expect(fresh.crc32c(bytes)).toBe(oracle.buf(bytes) >>> 0)
+    expect(native).toHaveBeenCalledTimes(runtime === 'has' ? 1 : 0)
   })
 
   it('works in a runtime without WebAssembly', () => {

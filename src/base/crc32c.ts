@@ -1,15 +1,14 @@
 import { foldForCrc32c } from './crc32c-fold.ts'
-import { loadPackage } from './packages.ts'
 
 /**
  * CRC-32C (Castagnoli), the checksum of record batches and producer snapshots.
  *
  * Calls below {@link NATIVE_FROM} bytes run in JavaScript: crossing into native code costs more than
- * it saves there. Without the native module everything runs in JavaScript, slower, with equal results.
+ * it saves there. Bun and Deno lack `zlib.crc32c`, so there all calls do, with equal results.
  */
-const NATIVE_FROM = 384
+const NATIVE_FROM = 192
 /** From this size on, it pays to fold the bytes into a few kilobytes first. */
-const FOLD_FROM = 20 * 1024
+const FOLD_FROM = 16 * 1024
 
 /** A CRC is a polynomial with x^0 in its highest bit. This is the divisor without its x^32. */
 const DIVISOR = 0x82f6_3b78
@@ -39,11 +38,7 @@ type Native = (data: Uint8Array, previous?: number) => number
 let native: Native | null | undefined
 
 function loadNative(): Native | null {
-  try {
-    return (loadPackage('@node-rs/crc32') as { crc32c: Native }).crc32c
-  } catch {
-    return null // A bundle, or a platform without a prebuilt binary.
-  }
+  return (process.getBuiltinModule('node:zlib') as { crc32c?: Native }).crc32c ?? null
 }
 
 function crc32cInJs(buffer: Uint8Array, start: number, end: number, previous: number): number {

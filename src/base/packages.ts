@@ -4,14 +4,12 @@ import { createRequire } from 'node:module'
 /** The build lists these for file tracers, which cannot follow `loadPackage`. */
 export const LAZY_PACKAGES = [
   '@aws-sdk/credential-provider-node',
-  '@node-rs/crc32',
   'croner',
   'csv-parse/sync',
   'fs-native-extensions',
   'lz4-napi',
   'node-forge',
   'snappy',
-  'sonic-boom',
   'string-width',
 ] as const
 

@@ -9,7 +9,7 @@ import { cachedFolder } from './shared-folders.ts'
 /** The versions that the tests are run on, raised by hand: a release of Node must not break a commit that was good. */
 export const NODES = {
   /** The oldest that `engines` in package.json allows. */
-  oldest: '26.0.0',
+  oldest: '26.14.0',
   newest: '26.15.1',
 } as const
 

@@ -28,12 +28,12 @@ const CODEC_POSITION = 22
 /** librdkafka sends what compression does not make smaller as it is. */
 const FILLER = '.'.repeat(1000)
 
-/** Highwater computes checksums in JavaScript if their addon is missing, so we call the addon. */
+/** Highwater computes checksums in JavaScript if Node's function is missing, so we call that function. */
 const LOG = `
   const log = await require('highwater/log').openLog('wal')
   await log.commit('hello')
   await log.close()
-  console.log(process.arch, require('@node-rs/crc32').crc32c('123456789').toString(16))
+  console.log(process.arch, require('node:zlib').crc32c('123456789').toString(16))
 `
 
 let project: Project
@@ -66,7 +66,7 @@ test('ARMv8.0: a node reads and writes each codec', async () => {
   }
 })
 
-test('ARMv8.0: the addons for checksums and locks', async () => {
+test('ARMv8.0: checksums, and the addon for locks', async () => {
   const arm = project.on(await emulated(NODES.oldest))
   const printed = await arm.node('--eval', `(async () => {${LOG}})()`)
   expect(printed, 'the check value of CRC-32C').toBe('arm64 e3069283\n')

@@ -15,7 +15,7 @@ const ESBUILD = '0.28.2'
 /** The last major version in which `"module": "commonjs"` ignores the `exports` of a package. */
 const TYPESCRIPT = '5.9.3'
 
-/** Uses the entries. Values of 128 bytes and more take the checksum's addon, if there is one. */
+/** Uses the entries. A long value takes the runtime's own checksum. */
 const PROGRAM = `
 import { openLog } from 'highwater/log'
 import { startNode } from 'highwater/node'

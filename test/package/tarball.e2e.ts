@@ -172,8 +172,7 @@ console.log(JSON.stringify([...loaded]))
     expect(own).toEqual(['highwater/dist/log/index.js'])
     const others = loaded.filter((url) => !url.startsWith('highwater/'))
     const builtin = /^node:(buffer|crypto|fs|module|path|timers|tty)$/
-    const small =
-      /^(properties-file|@node-rs\/crc32|fs-native-extensions\/(prebuilds|package\.json$))/
+    const small = /^(properties-file|fs-native-extensions\/(prebuilds|package\.json$))/
     expect(others.filter((url) => !builtin.test(url) && !small.test(url))).toEqual([])
   })
 })

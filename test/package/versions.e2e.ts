@@ -47,6 +47,6 @@ test(`Node ${REFUSED_NODE}: the command refuses to run, and says what it needs`,
   expect(await project.highwater(['--version'])).toMatchObject({
     code: 1,
     stdout: '',
-    stderr: expect.stringContaining(`needs Node.js 26 or later; this is v${REFUSED_NODE}.`),
+    stderr: expect.stringContaining(`needs Node.js 26.14 or later; this is v${REFUSED_NODE}.`),
   })
 })

@@ -228,7 +228,7 @@ const FUSE = 0x65735546
 const FUSE_BLOCK_BYTES = 4096
 
 /**
- * The unit of `blocks` and `bavail`. This is `frsize`, which Node.js 26.0 does not report. There
+ * The unit of `blocks` and `bavail`. This is `frsize`, which not every runtime reports. Without it
  * we fall back on `bsize`, except on FUSE, where `bsize` is the transfer size (often a
  * megabyte).
  */
