@@ -12,7 +12,7 @@ const RENEWAL_MS = 3 * 60_000
 /** How far a reader's clock may be behind the writer's. */
 const SKEW_MS = 60 * 60_000
 
-export interface Hold {
+export interface Hold extends AsyncDisposable {
   /** Never rejects for the store's sake: a hold that stays behind runs out. */
   release(): Promise<void>
 }
@@ -49,14 +49,13 @@ export async function takeHold(
   }
   let renewal = renew()
   await renewal
-  return {
-    async release() {
-      await renewal
-      timer?.cancel()
-      await drop(held)
-      held = null
-    },
+  const release = async (): Promise<void> => {
+    await renewal
+    timer?.cancel()
+    await drop(held)
+    held = null
   }
+  return { release, [Symbol.asyncDispose]: release }
 }
 
 function onlyStoreError(error: unknown): StoreError {

@@ -50,6 +50,10 @@ export class Progress {
   stop(): void {
     this.#bar?.stop()
   }
+
+  [Symbol.dispose](): void {
+    this.stop()
+  }
 }
 
 /**

@@ -124,45 +124,41 @@ export async function restoreTopics(
   // A cluster that is not there at all is reported at once.
   await client.metadata([])
   await checkBrokers(client, present(wishes[0], 'There is a topic').topic)
-  const hold = await reader.hold(onWarning)
-  try {
-    for (const owner of owners) await checkOwnerIsGone(client, reader, owner, options)
-    const point = wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : undefined
-    const pointId = point?.id ?? options.pointId
-    if (!dryRun)
-      await checkRights(
-        client,
-        wishesAt(point).map((it) => it.as),
-      )
-    const sources: Source[] = []
-    for (const wish of wishesAt(point))
-      sources.push(await readSource(client, reader, { ...wish, pointId }))
-    if (!dryRun) for (const source of sources) await checkRightsOnGroups(client, source)
-    const restored: RestoredTopic[] = []
-    const ofQueues = new Map<string, ArchivedShares>()
-    for (const source of sources) {
-      const { topic } = source.options
-      restored.push(await fill(client, reader, source))
-      if (queues.includes(topic)) ofQueues.set(topic, source.archived)
-    }
-    const names = restored.map(({ name }) => name)
-    for (const [queue, archived] of ofQueues)
-      await restoreShareGroup(client, queue, archived, { restored: names, dryRun, onWarning })
-    if (dryRun) return restored
-    const changes = suspendRetention ? NO_RETENTION : []
-    const marked = new Set(names)
-    for (const [queue, { point }] of ofQueues) {
-      const states = stateTopicsOf(queue, point)
-      if (states.length === 0) continue
-      await handOver(client, states, changes)
-      await tellNewIds(client, queue, point)
-      for (const topic of states) marked.delete(topic)
-    }
-    await handOver(client, [...marked], changes)
-    return restored
-  } finally {
-    await hold.release()
+  await using _hold = await reader.hold(onWarning)
+  for (const owner of owners) await checkOwnerIsGone(client, reader, owner, options)
+  const point = wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : undefined
+  const pointId = point?.id ?? options.pointId
+  if (!dryRun)
+    await checkRights(
+      client,
+      wishesAt(point).map((it) => it.as),
+    )
+  const sources: Source[] = []
+  for (const wish of wishesAt(point))
+    sources.push(await readSource(client, reader, { ...wish, pointId }))
+  if (!dryRun) for (const source of sources) await checkRightsOnGroups(client, source)
+  const restored: RestoredTopic[] = []
+  const ofQueues = new Map<string, ArchivedShares>()
+  for (const source of sources) {
+    const { topic } = source.options
+    restored.push(await fill(client, reader, source))
+    if (queues.includes(topic)) ofQueues.set(topic, source.archived)
   }
+  const names = restored.map(({ name }) => name)
+  for (const [queue, archived] of ofQueues)
+    await restoreShareGroup(client, queue, archived, { restored: names, dryRun, onWarning })
+  if (dryRun) return restored
+  const changes = suspendRetention ? NO_RETENTION : []
+  const marked = new Set(names)
+  for (const [queue, { point }] of ofQueues) {
+    const states = stateTopicsOf(queue, point)
+    if (states.length === 0) continue
+    await handOver(client, states, changes)
+    await tellNewIds(client, queue, point)
+    for (const topic of states) marked.delete(topic)
+  }
+  await handOver(client, [...marked], changes)
+  return restored
 }
 
 type Options = RestoreTopicOptions & {

@@ -163,7 +163,7 @@ async function readWithProgress(
   options: FetchLoopOptions,
 ): Promise<void> {
   const total = offsetsIn(plans)
-  const progress = await Progress.start(
+  using progress = await Progress.start(
     total === null ? 'records' : 'offsets',
     total,
     !process.stdout.isTTY,
@@ -175,9 +175,5 @@ async function readWithProgress(
     reached.set(name, batch.offsetEnd)
     return options.take(batch)
   }
-  try {
-    await new FetchLoop(client, plans, progress.isShown ? { ...options, take } : options).run()
-  } finally {
-    progress.stop()
-  }
+  await new FetchLoop(client, plans, progress.isShown ? { ...options, take } : options).run()
 }

@@ -77,21 +77,17 @@ ${examples(
 )}`
 
 async function dump(paths: readonly string[], options: DumpOptions): Promise<void> {
-  const progress = await Progress.start('lines', null, !process.stdout.isTTY)
-  try {
-    for (const [index, path] of paths.entries()) {
-      if (!existsSync(path)) throw new UsageError(`Cannot dump ${path}: there is no such file`)
-      if (options.export === true) {
-        await printAll(exportedLines(path, options), progress)
-        continue
-      }
-      if (options.format === 'text' && paths.length > 1) {
-        printText(`${index === 0 ? '' : '\n'}${path}`)
-      }
-      await printAll(linesOf(path, itemsOf(path, options), options.format), progress)
+  using progress = await Progress.start('lines', null, !process.stdout.isTTY)
+  for (const [index, path] of paths.entries()) {
+    if (!existsSync(path)) throw new UsageError(`Cannot dump ${path}: there is no such file`)
+    if (options.export === true) {
+      await printAll(exportedLines(path, options), progress)
+      continue
     }
-  } finally {
-    progress.stop()
+    if (options.format === 'text' && paths.length > 1) {
+      printText(`${index === 0 ? '' : '\n'}${path}`)
+    }
+    await printAll(linesOf(path, itemsOf(path, options), options.format), progress)
   }
 }
 

@@ -55,23 +55,19 @@ export async function untilMoved(client: ClusterClient, watch: Watch): Promise<U
 
   let left = await look(watch.logDirMoves)
   const total = countOf(left)
-  const progress = await Progress.start('moves', total, total > 0 && !isOver())
+  using progress = await Progress.start('moves', total, total > 0 && !isOver())
   let reportMs = client.nowMs() + (progress.isShown ? 0 : REPORT_MS)
-  try {
-    while (countOf(left) > 0 && !isOver()) {
-      if (client.nowMs() >= reportMs) {
-        const text = await bytesText(client, left)
-        if (progress.isShown) progress.detail(text)
-        else watch.say(`still moving: ${countOf(left)}; ${text}`)
-        reportMs = client.nowMs() + REPORT_MS
-      }
-      await client.sleep(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
-      const before = countOf(left)
-      left = await look(left.logDirMoves)
-      progress.add(before - countOf(left))
+  while (countOf(left) > 0 && !isOver()) {
+    if (client.nowMs() >= reportMs) {
+      const text = await bytesText(client, left)
+      if (progress.isShown) progress.detail(text)
+      else watch.say(`still moving: ${countOf(left)}; ${text}`)
+      reportMs = client.nowMs() + REPORT_MS
     }
-  } finally {
-    progress.stop()
+    await client.sleep(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
+    const before = countOf(left)
+    left = await look(left.logDirMoves)
+    progress.add(before - countOf(left))
   }
   return left
 }

@@ -46,26 +46,24 @@ export function register(backup: Command): void {
 }
 
 async function verify({ reader }: OpenArchive, options: VerifyOptions): Promise<void> {
-  const progress = await Progress.start('%', 100, true)
-  const hold = await reader.hold(note)
-  let verdict: Verdict
-  try {
-    const { point, time: timeMs } = options
-    const id = timeMs === undefined ? point : (await reader.choose({ timeMs })).point.id
-    let shown = 0
-    const onProgress = (doneBytes: number, totalBytes: number): void => {
-      const percent = Math.floor((100 * doneBytes) / Math.max(totalBytes, 1))
-      progress.add(percent - shown)
-      shown = percent
-    }
-    verdict = await reader.verify({ id, onProgress })
-  } finally {
-    progress.stop()
-    await hold.release()
-  }
+  const verdict = await check(reader, options)
   if (verdict.problems.length > 0 || verdict.newestWhole === null) failPartly()
   if (options.format === 'json') printJson({ archiveId: reader.identity.id, ...verdict })
   else printText(linesOf(verdict).join('\n'))
+}
+
+async function check(reader: OpenArchive['reader'], options: VerifyOptions): Promise<Verdict> {
+  await using _hold = await reader.hold(note)
+  using progress = await Progress.start('%', 100, true)
+  const { point, time: timeMs } = options
+  const id = timeMs === undefined ? point : (await reader.choose({ timeMs })).point.id
+  let shown = 0
+  const onProgress = (doneBytes: number, totalBytes: number): void => {
+    const percent = Math.floor((100 * doneBytes) / Math.max(totalBytes, 1))
+    progress.add(percent - shown)
+    shown = percent
+  }
+  return await reader.verify({ id, onProgress })
 }
 
 function linesOf(verdict: Verdict): string[] {
