@@ -47,8 +47,8 @@ describe('crc32c', () => {
   it.for(['has', 'lacks'])('takes zlib.crc32c only if the runtime %s it', async (runtime) => {
     const zlib = process.getBuiltinModule('node:zlib') as unknown as { crc32c: () => number }
     const native = vi.fn(zlib.crc32c)
-    vi.resetModules()
-    const fresh = await import('./crc32c.ts')
+    // The query makes a new instance of the module, which has not looked for the function yet.
+    const fresh = (await import(`./crc32c.ts?${runtime}`)) as { crc32c: typeof crc32c }
     using _ = vi
       .spyOn(process, 'getBuiltinModule')
       .mockReturnValueOnce(runtime === 'has' ? { crc32c: native } : {})
