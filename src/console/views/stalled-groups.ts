@@ -5,13 +5,13 @@ import type { GroupSummary } from '../../client/admin/index.ts'
 import {
   COMMIT_INTERVAL_MS,
   diagnose,
+  isOutboxGroup,
   findMisassigned,
   queueDelayedBy,
 } from '../../client/groups/index.ts'
 import type { Diagnosis } from '../../client/groups/index.ts'
 import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { isOutboxGroup } from '../../durability/index.ts'
 import type { Listed, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import type { Endpoint } from '../core/endpoint.ts'
