@@ -41,6 +41,19 @@ test.for<[string, string, string[]]>([
   expect(warningsOf([dir], [old], volumes)).toEqual([expect.stringContaining(`data in ${old}. `)])
 })
 
+test.for<[string[], string, string]>([
+  [['/tmp/kraft-combined-logs'], '/v', '/tmp/kraft-combined-logs'],
+  [['/v2'], '/v/kafka/data', '/v2'],
+  [['/dev/shm/a'], '/v/data', '/dev/shm/a'],
+  [['/v/new', '/metadata'], '/v/old', '/metadata'],
+  [['/v/data', '/added'], '/v/data', '/added'],
+  [['/v/a/b/c', '/added'], '/v/a/b/c', '/added'],
+])('%j is rejected while a volume holds the node in %s', ([dirs, old, outside]) => {
+  expect(() => warningsOf(dirs, [old], ['/v'])).toThrow(
+    `Cannot format ${outside}: it is on no volume, so its data would be deleted with the container, and there is a node's data in ${old}. `,
+  )
+})
+
 test('a node in the image names each directory that is on no volume, also when it is formatted', () => {
   const warnings = warningsOf(['/v/a', '/v2', '/dev/shm/a'], ['/v2'], ['/v'])
   expect(warnings.map((it) => it.split(' is on no volume')[0])).toEqual(['/v2', '/dev/shm/a'])

@@ -13,6 +13,7 @@ const DEPTH_MAX = 2
 /** Of each folder. A volume may hold anything, and must not hold up the start. */
 const SUBFOLDERS_MAX = 50
 const NO_VOLUME = /^\/($|(proc|sys|dev)(\/|$))/
+const page = (): string => manualPage('docs/operations/deploy.md', 'In place of another image')
 
 /** Throws ConfigError for a directory that is missing, and whose path looks like a mistake. */
 export function checkFolderNames(disk: Disk, dirs: readonly string[]): void {
@@ -34,35 +35,60 @@ export function checkDataPlace(
   const [volumes] = sources.some(({ origin }) => origin === 'image')
     ? unlessUnreadable(() => readVolumes(disk))
     : []
+  const outside = volumes === undefined ? [] : dirs.filter((dir) => !isOnVolume(dir, volumes))
+  checkNewDirsOutside(disk, dirs, outside, volumes ?? [])
   const warnings: string[] = []
   if (!dirs.some((dir) => isFormatted(disk, dir))) {
-    const nodesIn = (places: readonly string[]): string[] => [
-      ...new Set(places.flatMap((dir) => findNodes(disk, dir, DEPTH_MAX))),
-    ]
-    const [below, beside] = [nodesIn(dirs), nodesIn(volumes ?? [])]
+    const [below, beside] = [nodesIn(disk, dirs), nodesIn(disk, volumes ?? [])]
     const found = `there is a node's data in ${someOf(below.length > 0 ? below : beside)}`
-    const page = manualPage('docs/operations/deploy.md', 'In place of another image')
     // Several nodes may share a volume, but then each names its folder.
     if (below.length > 0 || (beside.length > 0 && !namesLogDirs(sources))) {
       throw new ConfigError(
-        `Cannot format ${dirs.join(', ')}: ${found}. Name that folder in log.dirs to use it, or an empty one to begin anew (${page})`,
+        `Cannot format ${dirs.join(', ')}: ${found}. Name that folder in log.dirs to use it, or an empty one to begin anew (${page()})`,
       )
     }
     if (beside.length > 0) {
       warnings.push(
-        `This node begins empty in ${dirs.join(', ')}, but ${found}. To use that data, stop this node before clients write to it, and name that folder in log.dirs (${page})`,
+        `This node begins empty in ${dirs.join(', ')}, but ${found}. To use that data, stop this node before clients write to it, and name that folder in log.dirs (${page()})`,
       )
     }
   }
-  if (volumes === undefined) return warnings
-  for (const dir of dirs) {
-    const path = `${realPathSoFar(dir)}/`
-    if (volumes.some((volume) => path.startsWith(`${volume}/`))) continue
+  for (const dir of outside) {
     warnings.push(
       `${dir} is on no volume, so its data is deleted with the container. To keep it, stop the node, copy the folder into a volume, and mount that there`,
     )
   }
   return warnings
+}
+
+/**
+ * A volume that holds a node shows that the data is meant to outlive the container. A directory
+ * outside the volumes that is already formatted may have the only copy of records, so it still starts.
+ *
+ * @param outside those of `dirs` that are on no volume
+ */
+function checkNewDirsOutside(
+  disk: Disk,
+  dirs: readonly string[],
+  outside: readonly string[],
+  volumes: readonly string[],
+): void {
+  const unformatted = outside.filter((dir) => !isFormatted(disk, dir))
+  if (unformatted.length === 0) return
+  const nodes = nodesIn(disk, [...volumes, ...dirs.filter((dir) => !outside.includes(dir))])
+  if (nodes.length === 0) return
+  throw new ConfigError(
+    `Cannot format ${unformatted.join(', ')}: it is on no volume, so its data would be deleted with the container, and there is a node's data in ${someOf(nodes)}. Name that folder in log.dirs (KAFKA_LOG_DIRS) to use it, and put every other directory on a volume too (${page()})`,
+  )
+}
+
+function isOnVolume(dir: string, volumes: readonly string[]): boolean {
+  const path = `${realPathSoFar(dir)}/`
+  return volumes.some((volume) => path.startsWith(`${volume}/`))
+}
+
+function nodesIn(disk: Disk, places: readonly string[]): string[] {
+  return [...new Set(places.flatMap((dir) => findNodes(disk, dir, DEPTH_MAX)))]
 }
 
 function namesLogDirs(sources: readonly PropertySource[]): boolean {
