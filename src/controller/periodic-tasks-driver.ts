@@ -1,6 +1,6 @@
 /**
- * Periodic tasks of the active controller: session expiry, elections and no-op records
- * (PeriodicTaskControlManager in Apache Kafka).
+ * Periodic tasks of the active controller: session expiry, elections, replicas of internal topics
+ * and no-op records (PeriodicTaskControlManager in Apache Kafka).
  */
 import { contain, LogLimiter } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
@@ -22,6 +22,7 @@ import {
 } from './partitions/elect-leaders.ts'
 import { fenceTogether } from './brokers/fencing.ts'
 import type { DeadBrokers } from './brokers/sessions.ts'
+import { addInternalReplicas } from './topics/internal-replicas.ts'
 
 type RecordsFor = (
   image: MetadataImage,
@@ -34,6 +35,7 @@ const CONTROLLER = 'the controller'
 const FIRST_CHECK_MS = 100
 const FENCE_RETRY_MS = 1_000
 const MISSING_LEADERS_MS = 5_000
+const INTERNAL_REPLICAS_MS = 1_000
 
 export class PeriodicTasks {
   readonly #clock: Clock
@@ -73,11 +75,14 @@ export class PeriodicTasks {
 
   /**
    * Call after activation. Once the roll call has ended, interrupted elections are completed
-   * periodically.
+   * periodically, and internal topics get their missing replicas.
    */
   begin(): void {
     this.fence(null)
-    void this.rollCallEnded.then(() => this.#electMissing())
+    void this.rollCallEnded.then(() => {
+      this.#electMissing()
+      this.#every(INTERNAL_REPLICAS_MS, () => this.#addInternalReplicas())
+    })
   }
 
   #checkSessions(): void {
@@ -90,6 +95,18 @@ export class PeriodicTasks {
     if (this.#isStopped) return
     this.#elect('elections that were cut short', electMissingLeaders)
     this.#after(MISSING_LEADERS_MS, () => this.#electMissing())
+  }
+
+  #addInternalReplicas(): void {
+    this.#run({
+      name: 'adding replicas to internal topics',
+      decide: (image, { broker }) => ({
+        records: addInternalReplicas(image, broker),
+        response: undefined,
+      }),
+      // The next interval retries.
+      refuse: () => undefined,
+    })
   }
 
   stop(): void {

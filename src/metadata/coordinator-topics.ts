@@ -25,7 +25,7 @@ export interface CoordinatorTopic extends InternalTopic {
   layout(settings: BrokerSettings): TopicLayout
 }
 
-interface TopicLayout {
+export interface TopicLayout {
   readonly partitionCount: number
   readonly replicationFactor: number
   readonly configs: Readonly<Record<string, string>>
@@ -109,6 +109,12 @@ export const INTERNAL_TOPICS: readonly InternalTopic[] = [
     replicationKey: coordinatorTopics.group.replicationKey,
   },
 ]
+
+/** The settings that can decide the topic's replication factor: see `withReplicaDefaults`. */
+export function replicationKeysOf({ name, replicationKey }: InternalTopic): ReplicationKey[] {
+  const ofOffsets = coordinatorTopics.group.replicationKey
+  return name === SHARE_STATE_TOPIC ? [replicationKey, ofOffsets] : [replicationKey]
+}
 
 /** Java's `String.hashCode`, an int32, over UTF-16 code units. */
 export function javaStringHash(text: string): number {

@@ -48,6 +48,7 @@ export { planListeners, securityProtocolIds } from './configs/listeners.ts'
 export type { Listener, ListenerPlan, SecurityProtocol } from './configs/listeners.ts'
 export {
   assuredMinIsr,
+  DEFAULT_REPLICAS,
   defaultMinIsr,
   defaultMinIsrOfTopic,
   expectedBrokerCount,
@@ -55,7 +56,9 @@ export {
   minIsrOf,
   withReplicaDefaults,
 } from './configs/replica-defaults.ts'
-export type { ReplicationKey } from './coordinator-topics.ts'
+export type { InternalTopic, ReplicationKey } from './coordinator-topics.ts'
+export { ADDING_REPLICAS_KEY, REDUCED_REPLICAS_KEY, topicsListedIn } from './internal-replicas.ts'
+export type { ReplicasKey } from './internal-replicas.ts'
 export { convertSynonym, synonymsOfTopicKey } from './configs/synonyms.ts'
 export { checkGroupConfigs } from './configs/checks/group-check.ts'
 export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/group/group-configs.ts'
@@ -132,11 +135,12 @@ export {
   javaStringHash,
   INTERNAL_TOPICS,
   OFFSETS_TOPIC,
+  replicationKeysOf,
   SCHEMAS_TOPIC,
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from './coordinator-topics.ts'
-export type { CoordinatorTopic } from './coordinator-topics.ts'
+export type { CoordinatorTopic, TopicLayout } from './coordinator-topics.ts'
 export type { FeatureRange } from './features.ts'
 export { AclsEditor, noAcls, patternKey, patternTypes } from './image/acls.ts'
 export type { AclImage, AclsImage } from './image/acls.ts'

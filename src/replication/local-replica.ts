@@ -9,6 +9,8 @@ import { ProduceWaiters, FetchWaiters } from './requests/waiting.ts'
 export interface ThrottledRoles {
   readonly asLeader: boolean
   readonly asFollower: boolean
+  /** As leader it has the rate for replicas that the controller adds, and not the operator's. */
+  readonly isAutomatic?: boolean
 }
 
 /** Shared by all unthrottled replicas, to save memory. */

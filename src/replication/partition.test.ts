@@ -42,6 +42,7 @@ const env: LeaderEnv = {
   commitWatch: { add() {} },
   lastControllerContactMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
+  automaticThrottle: new ReplicationThrottle(() => Infinity),
   submitIsrProposal: () => {},
   onDiskFull: () => {},
 }

@@ -33,7 +33,7 @@ import { checkPartition, checkRole } from './invariants.ts'
 import { AlterPartitionManager } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
 import { hasControllerLease } from './leader/lease.ts'
-import { BrokerTopicMetrics, UNTHROTTLED } from './local-replica.ts'
+import { BrokerTopicMetrics } from './local-replica.ts'
 import type { LocalReplica } from './local-replica.ts'
 import type {
   AlterPartitionResponseData,
@@ -54,7 +54,7 @@ import type { FetchOutcome } from './requests/partition-read.ts'
 import type { PartitionFetchParams } from './requests/session-partitions.ts'
 import { StepAside } from './step-aside-driver.ts'
 import type { StepAsideEnv } from './step-aside-driver.ts'
-import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
+import { AUTOMATIC_BYTES_PER_SECOND, ReplicationThrottle, throttledRoles } from './throttle.ts'
 import { respondToProbe } from './log-verification/probes.ts'
 import { LogVerification } from './log-verification/verification-driver.ts'
 
@@ -198,6 +198,7 @@ export class Partitions {
       throttle: new ReplicationThrottle(() =>
         options.settings().get('leader.replication.throttled.rate'),
       ),
+      automaticThrottle: new ReplicationThrottle(() => AUTOMATIC_BYTES_PER_SECOND),
       lagMsMax: () => options.settings().get('replica.lag.time.max.ms'),
       leaseMs: detector.timing.leaseMs,
       lastControllerContactMs: () => options.lastControllerContactMs(),
@@ -620,17 +621,9 @@ export class Partitions {
     if (storedLog !== null && storedLog.endsBeforeLoss.logEnd > 0) storedLog.clearLossMarker()
   }
 
-  #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {
-    const { nodeId } = this.#options
+  #setThrottles({ replica }: Partition, image: PartitionImage): void {
     const { configs } = this.#options.image()
-    const topicConfigs = configs.ofTopic(replica.topic)
-    const isListed = (key: string): boolean =>
-      isThrottledReplica(topicConfigs.get(key), replica.index, nodeId)
-    const asLeader = isListed('leader.replication.throttled.replicas')
-    // Never throttle an in-sync follower: commits wait for it, and the leader's failure detector
-    // would consider it dead.
-    const asFollower = !isr.includes(nodeId) && isListed('follower.replication.throttled.replicas')
-    replica.throttled = asLeader || asFollower ? { asLeader, asFollower } : UNTHROTTLED
+    replica.throttled = throttledRoles(configs, replica.topic, image, this.#options.nodeId)
   }
 
   #removeTopic(topic: TopicImage): void {

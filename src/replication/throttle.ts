@@ -4,8 +4,15 @@
  * caller supplies the time.
  */
 import { TokenBucket } from '../base/index.ts'
+import { ADDING_REPLICAS_KEY, topicsListedIn } from '../metadata/index.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
+import { UNTHROTTLED } from './local-replica.ts'
+import type { ThrottledRoles } from './local-replica.ts'
 
 const BURST_SECONDS = 1
+
+/** What a broker sends to the replicas that the controller adds to internal topics, all together. */
+export const AUTOMATIC_BYTES_PER_SECOND = 10 * 1024 * 1024
 
 /** A token bucket of bytes. A transfer may take it below zero, which delays the next transfer. */
 export class ReplicationThrottle {
@@ -30,6 +37,28 @@ export class ReplicationThrottle {
     this.#bucket.refill(this.#bytesPerSecond(), BURST_SECONDS, nowMs)
     return this.#bucket
   }
+}
+
+/** A throttle that the operator has set on a leader replaces the automatic one. */
+export function throttledRoles(
+  configs: MetadataImage['configs'],
+  topic: string,
+  { index, isr, addingReplicas }: PartitionImage,
+  nodeId: number,
+): ThrottledRoles {
+  const topicConfigs = configs.ofTopic(topic)
+  const isListed = (key: string): boolean =>
+    isThrottledReplica(topicConfigs.get(key), index, nodeId)
+  const asLeader = isListed('leader.replication.throttled.replicas')
+  // Never throttle an in-sync follower: commits wait for it, and the leader's failure detector
+  // would consider it dead.
+  const asFollower = !isr.includes(nodeId) && isListed('follower.replication.throttled.replicas')
+  const isAutomatic =
+    !asLeader &&
+    addingReplicas.length > 0 &&
+    topicsListedIn(configs, ADDING_REPLICAS_KEY).includes(topic)
+  if (isAutomatic) return { asLeader: true, asFollower, isAutomatic }
+  return asLeader || asFollower ? { asLeader, asFollower } : UNTHROTTLED
 }
 
 /**

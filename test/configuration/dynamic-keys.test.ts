@@ -20,6 +20,8 @@ import { storeFiles } from '../harness/tls/pki.ts'
 const NOT_NEEDED_HERE = [
   'http.metrics.max.series',
   'schema.registry.reserved.ids',
+  'internal.topics.adding.replicas',
+  'internal.topics.reduced.replicas',
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',

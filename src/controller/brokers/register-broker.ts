@@ -29,6 +29,7 @@ import type {
 import { errorFields, noError } from '../decision.ts'
 import type { ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
 import { hasElr } from '../partitions/topic-rules.ts'
+import { forgetReductions } from '../topics/reduced-replicas.ts'
 import { isAlone, partitionChanges } from './leaderships.ts'
 
 type Registration = RequestOf<typeof BrokerRegistrationRequest>
@@ -63,11 +64,14 @@ export function registerBroker(
     !isRestart(known, request, nodeId, isBeating(known))
   const errorCode = registrationError(image, request, clusterId, isDuplicate)
   if (errorCode !== errorCodes.NONE) return { records: [], response: { errorCode } }
-  const ended = known === undefined ? [] : [...endOfRegistration(image, broker, known, request)]
-  const brokerEpoch = isSame ? known.epoch : nextOffset + ended.length
+  const preceding =
+    known === undefined
+      ? forgetReductions(image)
+      : [...endOfRegistration(image, broker, known, request)]
+  const brokerEpoch = isSame ? known.epoch : nextOffset + preceding.length
   const registered = registrationRecord(request, brokerEpoch, isSame ? known : undefined)
   return {
-    records: [...ended, registered],
+    records: [...preceding, registered],
     response: { errorCode: errorCodes.NONE, brokerEpoch },
     divisible: true,
   }

@@ -4,11 +4,13 @@
  */
 import { INT16_MAX } from '../../base/index.ts'
 import {
+  ADDING_REPLICAS_KEY,
   checkDynamicBrokerConfigs,
   checkGroupConfigs,
   checkTopicConfigs,
   configResourceTypes,
   metadataRecord,
+  REDUCED_REPLICAS_KEY,
   RESERVED_IDS_KEY,
   RESTORE_KEY,
   SHARE_VERSION,
@@ -72,8 +74,10 @@ export function alterConfigs(
   )
 }
 
-/** Backup, restore and the schema registry set these to protect records, and no operator's list of settings names them. */
+/** The controller, backup, restore and the schema registry set these to protect records, and no operator's list of settings names them. */
 const MARKS: readonly string[] = [
+  ADDING_REPLICAS_KEY,
+  REDUCED_REPLICAS_KEY,
   RESERVED_IDS_KEY,
   RESTORE_KEY,
   STAMPS_KEY,
@@ -288,7 +292,7 @@ function messagesOf(problems: readonly Problem[]): string {
  * An unchanged broker value still gets a record, so that brokers reload the file that it names
  * (KAFKA-14136).
  */
-function* changeRecords(
+export function* changeRecords(
   image: MetadataImage,
   { type, name }: ConfigResource,
   current: Values,

@@ -20,7 +20,13 @@ import { errorFields, noError } from '../decision.ts'
 import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
 import { changePartition } from './partition-change.ts'
 import { replicasProblem } from '../topics/partition-records.ts'
-import { beginReassignment, isReassigning, revertedReassignment } from './reassignment-progress.ts'
+import { isReduction, rememberReductions } from '../topics/reduced-replicas.ts'
+import {
+  beginReassignment,
+  isReassigning,
+  revertedReassignment,
+  targetReplicas,
+} from './reassignment-progress.ts'
 import { rulesByTopic } from './topic-rules.ts'
 
 type Request = RequestOf<typeof AlterPartitionReassignmentsRequest>
@@ -36,6 +42,7 @@ export function alterPartitionReassignments(
 ): Decision<Response> {
   const { allowReplicationFactorChange } = request
   const records: MetadataRecord[] = []
+  const reduced: string[] = []
   const done = new Set<string>()
   const responses = request.topics.map(({ name, partitions }) => ({
     name,
@@ -46,6 +53,7 @@ export function alterPartitionReassignments(
         : alterOne(image, name, partitionIndex, replicas, allowReplicationFactorChange, context)
       done.add(key)
       if (altered.record !== null) records.push(altered.record)
+      if (altered.reduces === true) reduced.push(name)
       return { partitionIndex, ...errorFields(altered.error) }
     }),
   }))
@@ -55,12 +63,14 @@ export function alterPartitionReassignments(
     errorMessage: null,
     responses,
   }
-  return { records, response }
+  return { records: [...rememberReductions(image, reduced), ...records], response }
 }
 
 interface Altered {
   readonly error: ApiError
   readonly record: MetadataRecord | null
+  /** The operator wants fewer replicas of an internal topic than the controller would give it. */
+  readonly reduces?: boolean
 }
 
 function refuse(code: number, message: string = errorMessage(code)): Altered {
@@ -95,7 +105,9 @@ function alterOne(
   }
   const target = beginReassignment(partition, replicas)
   const rules = rulesByTopic(image, context.broker, { election: 'online' })(topic)
-  return { error: noError, record: changePartition(topic.id, partition, target, rules) }
+  const before = targetReplicas(partition).length
+  const reduces = mayChangeFactor && isReduction(name, before, replicas.length)
+  return { error: noError, record: changePartition(topic.id, partition, target, rules), reduces }
 }
 
 function cancel(
@@ -112,7 +124,8 @@ function cancel(
     return refuse(errorCodes.INVALID_REPLICA_ASSIGNMENT, message)
   }
   const target = { replicas, isr, addingReplicas: [], removingReplicas: [] }
-  return { error: noError, record: changePartition(topic.id, partition, target, rules) }
+  const reduces = isReduction(topic.name, targetReplicas(partition).length, replicas.length)
+  return { error: noError, record: changePartition(topic.id, partition, target, rules), reduces }
 }
 
 /** Lists the running reassignments of the named partitions, or of all. */

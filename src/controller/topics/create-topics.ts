@@ -22,7 +22,12 @@ import {
   SCHEMAS_TOPIC,
   whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
-import type { BrokerSettings, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
+import type {
+  TopicLayout,
+  BrokerSettings,
+  MetadataImage,
+  MetadataRecord,
+} from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/index.ts'
 import { errorFields, overQuota, splitRepeated } from '../decision.ts'
@@ -285,7 +290,7 @@ function success(
 /** The layout of an auto-created topic: -1 asks for the node's default. */
 const DEFAULTS = { partitionCount: -1, replicationFactor: -1, configs: {} }
 
-function layoutOf(name: string, broker: BrokerSettings) {
+export function layoutOf(name: string, broker: BrokerSettings): TopicLayout {
   const internal = Object.values(coordinatorTopics).find((topic) => topic.name === name)
   if (name !== SCHEMAS_TOPIC) return internal?.layout(broker) ?? DEFAULTS
   const replicationFactor = broker.get('offsets.topic.replication.factor')

@@ -4,7 +4,7 @@ import type { BrokerConfigName } from './broker/broker-configs.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 
 /** With this many replicas, a partition can do without one and still keep two copies of each record. */
-const DEFAULT_REPLICAS = 3
+export const DEFAULT_REPLICAS = 3
 
 interface Replicas {
   readonly replicas: readonly number[]
@@ -42,7 +42,7 @@ export function assuredMinIsr(configured: number | null): number {
 
 /**
  * How many brokers a cluster needs before it creates topics by its defaults. Several voters show
- * that it is meant to survive a failure, and a topic keeps the replicas that it gets at first. A
+ * that it is meant to survive a failure, and a user's topic keeps the replicas that it gets at first. A
  * lower `offsets.topic.replication.factor` says that it has fewer brokers on purpose.
  */
 export function expectedBrokerCount(settings: BrokerSettings, voterCount: number): number {

@@ -1,5 +1,5 @@
 /**
- * A topic keeps the replicas with which it is created, and by default their number follows the
+ * A user's topic keeps the replicas with which it is created, and by default their number follows the
  * registered brokers. So while a cluster starts, a broker holds such a creation back for a while.
  * After that the controller refuses it as long as there are fewer brokers than voters.
  */

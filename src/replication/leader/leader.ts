@@ -30,6 +30,8 @@ export interface LeaderEnv extends FollowerMonitorEnv {
   lagMsMax(): number
   /** Limits the rate at which throttled partitions send to followers outside the ISR. */
   readonly throttle: ReplicationThrottle
+  /** The same for partitions to which the controller adds replicas by itself. */
+  readonly automaticThrottle: ReplicationThrottle
   /** Is told of each leader with uncommitted records. */
   readonly commitWatch: { add(leader: Leader): void }
   /** Queues an AlterPartition request. {@link Leader.handleIsrResponse} receives the response. */

@@ -1,6 +1,7 @@
 /** Reads records for a follower: up to the log end, within the replication quota (KIP-73). */
 import { readReplica } from '../requests/partition-read.ts'
 import type { FetchOutcome, FetchSpec } from '../requests/partition-read.ts'
+import type { ReplicationThrottle } from '../throttle.ts'
 import type { Leader } from './leader.ts'
 
 /**
@@ -8,8 +9,7 @@ import type { Leader } from './leader.ts'
  * is never throttled.
  */
 export function shouldLeaderThrottle(leader: Leader, followerId: number): boolean {
-  const { throttle, clock } = leader.env
-  return isThrottled(leader, followerId) && throttle.isExceeded(clock.monotonicMs())
+  return throttleOf(leader, followerId)?.isExceeded(leader.env.clock.monotonicMs()) ?? false
 }
 
 /** Reads up to the log end, and records what was sent to the follower. Throws LogError. */
@@ -44,10 +44,15 @@ function recordSent(leader: Leader, followerId: number, outcome: FetchOutcome): 
   if (sizeBytes === 0 || !replica.isUsable) return outcome
   const nowMs = env.clock.monotonicMs()
   state.recordSent(followerId, replica.log.logEnd, nowMs)
-  if (isThrottled(leader, followerId)) env.throttle.record(sizeBytes, nowMs)
+  throttleOf(leader, followerId)?.record(sizeBytes, nowMs)
   return outcome
 }
 
-function isThrottled({ replica, state }: Leader, followerId: number): boolean {
-  return replica.throttled.asLeader && !state.isr.committed.includes(followerId)
+function throttleOf(
+  { replica, state, env }: Leader,
+  followerId: number,
+): ReplicationThrottle | null {
+  const { throttled } = replica
+  if (!throttled.asLeader || state.isr.committed.includes(followerId)) return null
+  return throttled.isAutomatic === true ? env.automaticThrottle : env.throttle
 }

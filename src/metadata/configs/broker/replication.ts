@@ -1,5 +1,5 @@
 import { INT64_MAX } from '../../../base/index.ts'
-import { bool, int, long, text } from '../definition.ts'
+import { bool, int, list, long, text } from '../definition.ts'
 
 const CLUSTER = 'cluster-wide'
 
@@ -72,6 +72,18 @@ export const brokerReplicationConfigs = {
     min: 0,
     update: CLUSTER,
     doc: 'Maximum bytes per second that throttled replicas fetch.',
+  }),
+  'internal.topics.adding.replicas': list([], {
+    origin: 'Highwater',
+    update: CLUSTER,
+    importance: 'LOW',
+    doc: 'The controller lists here the internal topics to which it is adding replicas. Do not change it.',
+  }),
+  'internal.topics.reduced.replicas': list([], {
+    origin: 'Highwater',
+    update: CLUSTER,
+    importance: 'LOW',
+    doc: 'The controller lists here the internal topics from which a reassignment or its cancellation has taken replicas, and adds none to them. It clears the list when a new broker registers. Delete the value to have the replicas added sooner.',
   }),
   'replica.alter.log.dirs.io.max.bytes.per.second': long(INT64_MAX, {
     min: 0,
