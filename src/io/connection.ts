@@ -3,6 +3,11 @@
 export interface ListenOptions {
   readonly host: string
   readonly port: number
+  /**
+   * For an IPv4 address on loopback. If it is set, the listener admits only this process's user and
+   * root, and calls it when it closes another user's connection. Only Linux obeys it.
+   */
+  readonly onOtherUser?: (reason: string) => void
 }
 
 export interface ConnectOptions {

@@ -82,6 +82,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Somebody has changed [log levels](../operations/logs.md#while-a-node-runs) of this node.',
     'Set them back when you have seen enough. A restart does that too.',
   ],
+  'connection.other_user': [
+    'An embedded node closed a connection to one of its default ports, because it came from another user of the machine, or its user could not be found.',
+    'Run the client as the same user or as root, or [open the port](../guides/embedded-node.md#who-can-connect).',
+  ],
   'connection.refused': [
     'The listener closed a new connection, because too many are open.',
     'Look for a client that leaks connections, or raise the limit that the message names.',

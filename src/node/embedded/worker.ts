@@ -12,6 +12,7 @@ import type { RunningNode } from '../node-core.ts'
 import { StartGivenUp } from '../start-node.ts'
 import type { NodeErrorCode } from './errors.ts'
 import type { Failure, NodeSide, ProgramSide, Setup } from './link.ts'
+import { forOwnUser } from './own-user.ts'
 import { keepPorts } from './shared/keep-ports.ts'
 
 /** Why a start fails, where the program can do something about it. The inner errors have the same codes. */
@@ -44,14 +45,17 @@ async function run(
   let node: RunningNode
   try {
     const io = ioOf(setup, program)
-    const sources = sourcesOf(setup, io)
+    const given = sourcesOf(setup, io)
+    const defaults = defaultsFor(given)
+    const sources = [defaults, ...given]
     if (setup.isCheckOnly) {
       readNodeConfig(withProvidedValues(sources, io))
       return null
     }
     const { sharing } = setup
     if (sharing) sources.push(await keepPorts(io, sources, sharing.ports))
-    node = await startWithAddressFile(io, sources, stopped, { sharing })
+    const restricted = forOwnUser(io, sources, defaults)
+    node = await startWithAddressFile(restricted, sources, stopped, { sharing })
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null
     const error = caught as NodeJS.ErrnoException & { readonly isThisProcess?: boolean }
@@ -71,12 +75,16 @@ async function run(
 /** The environment is no source: there `KAFKA_…` belongs to the program and its clients. */
 function sourcesOf({ data, config, settings }: Setup, { disk }: Io): PropertySource[] {
   const file = config === undefined ? [] : [readServerProperties(disk, config, 'config')]
-  const given = [...file, fromCommandLine(settings, data)]
+  return [...file, fromCommandLine(settings, data)]
+}
+
+function defaultsFor(given: readonly PropertySource[]): PropertySource {
   const properties = allProperties(given)
-  const defaults = ['http.listener=127.0.0.1:0', ...(isAlone(properties) ? FEW_PARTITIONS : [])]
+  const defaults = isAlone(properties) ? [...FEW_PARTITIONS] : []
+  if (!properties.has('http.listener')) defaults.push('http.listener=127.0.0.1:0')
   // `advertised.listeners` alone decides the listeners too.
   if (!properties.has('listeners')) defaults.push('listeners=PLAINTEXT://127.0.0.1:0')
-  return [fromCommandLine(defaults), ...given]
+  return fromCommandLine(defaults)
 }
 
 function ioOf({ wantsLog, cwd }: Setup, program: ProgramSide): Io {

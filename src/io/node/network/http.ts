@@ -3,6 +3,7 @@ import { createServer } from 'node:net'
 import type { Server as NetServer, Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { present } from '../../../base/index.ts'
+import type { ListenOptions } from '../../connection.ts'
 import type { HttpPeer, PlainHandler } from '../../plain-http.ts'
 import type { TlsServerOptions } from '../../tls.ts'
 import { remoteHostOf } from './connection.ts'
@@ -10,7 +11,7 @@ import { defaultHttpLimits, HttpConnections } from './http-connections.ts'
 import type { HttpLimits } from './http-connections.ts'
 import { answerPlainly } from './plain-http.ts'
 import { acceptTls } from './tls-server.ts'
-import { bindAll } from './bind.ts'
+import { bindForUsers } from './own-user.ts'
 import { networkError } from '../errors.ts'
 import { refuseIfOutOfFiles } from './refuse.ts'
 
@@ -22,9 +23,7 @@ export interface HttpServer {
   close(): Promise<void>
 }
 
-interface HttpOptions {
-  readonly host: string
-  readonly port: number
+interface HttpOptions extends ListenOptions {
   /** For HTTPS. Read for each connection, because certificates can be replaced. */
   readonly tls?: { readonly options: TlsServerOptions } | null
   readonly limits?: HttpLimits
@@ -83,7 +82,6 @@ async function listen(
     )
   }
   const accept = (raw: Socket): void => {
-    if (refuseIfOutOfFiles(raw) !== null) return
     connections.add(raw)
     const host = remoteHostOf(raw)
     if (!options.tls) return serve(raw, { host, isTls: false, certificate: null })
@@ -97,8 +95,11 @@ async function listen(
       },
     })
   }
-  const make = (): NetServer => createServer({ noDelay: true }, accept)
-  const { host, port, servers } = await bindAll(options.host, options.port, make).catch(
+  const make = (onConnection: (socket: Socket) => void): NetServer =>
+    createServer({ noDelay: true }, (raw) => {
+      if (refuseIfOutOfFiles(raw) === null) onConnection(raw)
+    })
+  const { host, port, servers } = await bindForUsers(options, make, accept).catch(
     (error: unknown) => {
       throw networkError(`serve HTTP on ${options.host}:${options.port}`, error)
     },

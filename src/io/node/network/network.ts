@@ -3,12 +3,12 @@ import type { Server, Socket } from 'node:net'
 import type { Connection, Listener, ListenOptions, Network } from '../../network.ts'
 import type { NetworkError } from '../../network.ts'
 import { realImmediate } from '../timers/index.ts'
-import { bindAll } from './bind.ts'
 import type { Bound } from './bind.ts'
 import { NodeConnection, remoteHostOf } from './connection.ts'
 import { dial, dialTls, SOCKET_OPTIONS } from './dial.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
+import { bindForUsers } from './own-user.ts'
 import { usesReservedFd, refuseIfOutOfFiles } from './refuse.ts'
 import { newSink, receiveAccepted } from './receive.ts'
 import { NodeTlsPeer } from './tls-peer.ts'
@@ -45,27 +45,27 @@ function plainConnection(accepted: Socket): Connection {
 }
 
 async function listen(
-  { host, port }: ListenOptions,
+  options: ListenOptions,
   accept: (socket: Socket) => void,
   onAcceptError: (error: NetworkError) => void,
 ): Promise<Listener> {
-  const make = (): Server =>
+  const make = (onConnection: (socket: Socket) => void): Server =>
     createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (accepted) => {
       const refusal = refuseIfOutOfFiles(accepted)
       if (refusal !== null) {
         onAcceptError(refusal)
         return
       }
-      accept(accepted)
+      onConnection(accepted)
     })
   try {
-    const bound = await bindAll(host, port, make)
+    const bound = await bindForUsers(options, make, accept)
     for (const server of bound.servers) {
       server.on('error', (error) => onAcceptError(networkError('accept a connection', error)))
     }
     return listenerOf(bound)
   } catch (error) {
-    throw networkError(`listen on ${host}:${port}`, error)
+    throw networkError(`listen on ${options.host}:${options.port}`, error)
   }
 }
 

@@ -1,0 +1,55 @@
+/**
+ * The data directory is closed to the other users of the machine, so the ports that an embedded node
+ * opens by default are too. Those that the program has configured, or that demand a login, stay open.
+ */
+import { LogLimiter, serveHttp } from '../../io/index.ts'
+import type { Io, ListenOptions, Network } from '../../io/index.ts'
+import { demandsLogin } from '../../security/node/index.ts'
+import { readNodeConfig } from '../config/node-config.ts'
+import { withProvidedValues } from '../config/provided.ts'
+import type { PropertySource } from '../config/server-properties.ts'
+
+type Restrict = <T extends ListenOptions>(options: T) => T
+
+/**
+ * Throws ConfigError.
+ *
+ * @param defaults the keys that the program has left to the node
+ */
+export function forOwnUser(
+  io: Io,
+  sources: readonly PropertySource[],
+  defaults: PropertySource,
+): Io {
+  const { settings, listeners: plan } = readNodeConfig(withProvidedValues(sources, io))
+  if (plan.listeners.every((listener) => demandsLogin(listener, settings))) return io
+  const limiter = new LogLimiter(io.telemetry, io.clock)
+  const restrict =
+    (key: string): Restrict =>
+    (options) => ({
+      ...options,
+      onOtherUser(reason: string) {
+        const message = `Closed a connection, because ${reason}. Only this program's user and root may connect, unless the program sets ${key}`
+        limiter.log('warn', 'connection.other_user', message)
+      },
+    })
+  const isDefault = (key: string): boolean => defaults.properties.has(key)
+  return {
+    ...io,
+    ...(isDefault('listeners') && { network: restricted(io.network, restrict('listeners')) }),
+    ...(isDefault('http.listener') && {
+      serveHttp: (address, load) => serveHttp(restrict('http.listener')(address), load),
+    }),
+  }
+}
+
+function restricted(network: Network, restrict: Restrict): Network {
+  const { tls } = network
+  return {
+    ...network,
+    listen: (options, accept) => network.listen(restrict(options), accept),
+    ...(tls && {
+      tls: { ...tls, listen: (options, accept) => tls.listen(restrict(options), accept) },
+    }),
+  }
+}
