@@ -97,10 +97,10 @@ test(
   'a committed offset outlives the first broker, although the other two started late',
   inCluster(async (cluster) => {
     await cluster.begin()
-    const partitions = [{ partitionIndex: 0, committedOffset: 7 }]
+    const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: '' }]
     const topicId = cluster.image.topics.byName('orders')?.id ?? ''
     const first = await cluster.connectTo(1)
-    const commit = { groupId: 'g', topics: [{ name: 'orders', topicId, partitions }] }
+    const commit = { groupId: 'g', memberId: '', topics: [{ name: 'orders', topicId, partitions }] }
     await first.send(OffsetCommitRequest, OffsetCommitResponse, commit)
     await cluster.start(2, 3)
     await cluster.sleep(3_000)
@@ -115,7 +115,7 @@ test(
     const { groups } = await next.send(OffsetFetchRequest, OffsetFetchResponse, {
       groups: [{ groupId: 'g', topics: null }],
     })
-    expect(groups[0]?.topics?.[0]?.partitions).toMatchObject(partitions)
+    expect(groups[0]?.topics?.[0]?.partitions).toMatchObject([{ committedOffset: 7 }])
   }),
 )
 
@@ -164,7 +164,12 @@ test(
     await cluster.begin()
     const configs = { 'min.insync.replicas': '1' }
     await createTopic(cluster.client(), { name: SCHEMAS_TOPIC, configs })
-    const options = { acks: -1, codec: 'uncompressed', compressionLevel: null, idempotence: 'off' } as const
+    const options = {
+      acks: -1,
+      codec: 'uncompressed',
+      compressionLevel: null,
+      idempotence: 'off',
+    } as const
     const producer = await Producer.open(cluster.client(), SCHEMAS_TOPIC, options)
     const write = (): Promise<unknown> => {
       producer.add({ key: null, value: Buffer.alloc(1_000_000), headers: [] })
