@@ -27,6 +27,7 @@ import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
 import { firstJobCase } from './cases/first-job.ts'
 import { idleCase } from './cases/idle.ts'
+import { inboxCase } from './cases/inbox.ts'
 import { javaCase } from './cases/java.ts'
 import { joinCase } from './cases/join.ts'
 import { layersCase } from './cases/layers.ts'
@@ -87,6 +88,7 @@ const CASES: Readonly<Record<string, Case>> = {
   replicated: replicatedCase,
   store: storeCase,
   counting: countingCase,
+  inbox: inboxCase,
   volume: volumeCase,
   queue: queueCase,
   'queue-ids': queueIdsCase,

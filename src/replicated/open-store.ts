@@ -29,7 +29,8 @@ export interface StoreOptions<Tables, Event = unknown>
     ConnectionOptions,
     Omit<LogSettings, 'exclusive' | 'batchBytesMax'> {
   /**
-   * By topic: the function that applies each of its committed records once, in the order of its partition.
+   * By topic: the function that applies each of its committed records once. The records of all inboxes,
+   * and the timers that they set, come in the order of their times, and each partition keeps its own order.
    * One that is left out keeps its positions. See docs/guides/store-and-topics.md.
    */
   readonly inboxes?:

@@ -86,7 +86,7 @@ export interface SendOptions {
     | undefined
 }
 
-/** What the function of an inbox gets. It may get a record again, so do not change its bytes. */
+/** What the function of an inbox gets. Each run gets its own copy of the bytes. */
 export interface InboxRecord {
   readonly topic: string
   readonly partition: number
@@ -101,14 +101,28 @@ export interface InboxRecord {
 
 /**
  * A synchronous function that runs in the transaction that advances the inbox's position. If it throws or
- * refuses, the event `log.inbox.failed` reports that, and its partition waits for the retry. To pass over
- * a record, return.
+ * refuses, the event `log.inbox.failed` reports that, and all that is later in the order waits for the retry.
+ * To pass over a record, return, or give the inbox an `onFailure`.
  */
 export type InboxFunction<Tables> = (tx: Transaction<Tables>, record: InboxRecord) => void
 
 /** Any other option is refused. */
 export interface InboxOptions<Tables> {
   readonly apply: InboxFunction<Tables>
+  /**
+   * Runs in place of `apply` for a record at which that has thrown, refused or written too much, as to send
+   * a dead letter. Nothing that `apply` has written for the record is stored, and no event is reported.
+   * If it fails too, the record waits. It does not run while the store is full or cannot write.
+   */
+  readonly onFailure?:
+    | ((tx: Transaction<Tables>, record: InboxRecord, error: unknown) => void)
+    | undefined
+  /**
+   * By default a store applies the records of all its inboxes, and the timers that they set, in the order
+   * of their times. With false this inbox leaves that order: each of its partitions goes on by itself and
+   * holds up no other, and its timers fire as soon as they are due.
+   */
+  readonly ordered?: boolean | undefined
   /**
    * A new inbox begins at the first record of this time or later, and waits if the time has yet to come.
    * Default: at the topic's start. It has no effect once the store has positions in the topic.

@@ -61,11 +61,15 @@ export class Problems {
 }
 
 /** What the parts that serve outboxes and inboxes share. */
-export interface ServiceContext extends StoreContext {
+export interface SharedContext extends StoreContext {
+  readonly transactor: Transactor
+  readonly problems: Problems
+}
+
+/** For the parts that serve one outbox or inbox. */
+export interface ServiceContext extends SharedContext {
   /** Of the outbox, or of the inbox's topic. */
   readonly name: string
   /** Such as "the outbox 'payouts' of the store ./wallet". */
   readonly label: string
-  readonly transactor: Transactor
-  readonly problems: Problems
 }

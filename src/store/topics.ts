@@ -2,6 +2,9 @@
 import type { InboxRecord } from './contracts.ts'
 import type { Headers } from './headers.ts'
 
+/** About what the objects of a decoded record, or of a header, take in the heap. */
+export const RECORD_BYTES = 256
+
 export interface TopicLayout {
   readonly id: string
   /** By partition. `leaderId` is -1 where there is none now. */
@@ -21,9 +24,65 @@ export interface FetchedRecord extends Omit<InboxRecord, 'topic' | 'partition' |
   readonly headers: Headers
 }
 
+/** About what a decoded record takes in memory. */
+export function recordBytes({ key, value, headers }: Omit<FetchedRecord, 'epoch'>): number {
+  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += RECORD_BYTES + (header.value?.length ?? 0)
+  return bytes
+}
+
+/** With bytes of its own. */
+export function copyOfRecord(record: FetchedRecord): FetchedRecord {
+  const { offset, epoch, timestampMs, key, value, headers } = record
+  const copies =
+    headers.length === 0 ? headers : headers.map((it) => ({ key: it.key, value: copyOf(it.value) }))
+  return { offset, epoch, timestampMs, key: copyOf(key), value: copyOf(value), headers: copies }
+}
+
+function copyOf(bytes: Buffer | null): Buffer | null {
+  if (bytes === null) return null
+  const copy = Buffer.allocUnsafe(bytes.length)
+  copy.set(bytes)
+  return copy
+}
+
+/** The committed records that one fetch has given for one partition. They stay compressed until `decode`. */
+export interface Chunk {
+  readonly sizeBytes: number
+  readonly isDecoded: boolean
+  /** That of the first record that `decode` has not given, if it has seen that record. */
+  readonly nextTimestampMs: number | null
+  /**
+   * Gives the next records, of one batch and perhaps none. Throws RecordsError if that batch cannot be read.
+   *
+   * @param bytesMax as {@link recordBytes} counts
+   * @param takesFirst gives the first record whatever its size
+   */
+  decode(bytesMax: number, takesFirst: boolean): FetchedRecord[]
+}
+
+/** What a fetch asks of one partition. */
+export interface Wanted {
+  readonly topic: string
+  readonly layout: TopicLayout
+  readonly partition: number
+  readonly from: Place
+  /** A larger batch comes only if it is the first of the whole answer. */
+  readonly bytesMax: number
+}
+
 export type Fetched =
-  /** `next` lies behind markers and aborted records too. */
-  | { readonly kind: 'records'; readonly records: FetchedRecord[]; readonly next: Place }
+  | {
+      readonly kind: 'records'
+      /** Null if there are only markers and aborted records, or nothing. */
+      readonly chunk: Chunk | null
+      /** It lies behind markers and aborted records too. */
+      readonly next: Place
+      /** `next` has reached the last stable offset. */
+      readonly isAtEnd: boolean
+      /** The size of the largest batch in the answer, even if that was cut off. 0 without any. */
+      readonly batchBytes: number
+    }
   /** The log has another history from `next` on. */
   | { readonly kind: 'diverged'; readonly next: Place }
   | { readonly kind: 'outOfRange'; readonly start: number; readonly end: number }
@@ -52,13 +111,17 @@ export interface Topics {
     partitions: readonly number[],
     at: 'start' | 'end' | number,
   ): Promise<Place[]>
-  /** Committed records, from one leader, which waits a moment for some. The result is by partition. */
+  /**
+   * Committed records, from one leader. The result is in the order of `wanted`, and a quota may leave gaps.
+   *
+   * @param connection fetches that name the same one wait for each other
+   * @param waitMs how long the leader waits if it has no record
+   */
   fetch(
-    topic: string,
-    layout: TopicLayout,
     leaderId: number,
-    from: ReadonlyMap<number, Place>,
-  ): Promise<Map<number, Fetched>>
+    wanted: readonly Wanted[],
+    options: { readonly connection: string; readonly waitMs: number },
+  ): Promise<Array<Fetched | undefined>>
   /** Fences the outbox's last writer, and then reads its mark. */
   openWriter(outbox: string, topic: string): Promise<TopicWriter>
   /** A time that a broker's clock has shown during the call. */

@@ -47,7 +47,8 @@ export type Work = (tx: Transaction<AnyTables>) => unknown
 /** What the store's own transactions get in place of a `tx`. It reaches every table. */
 export interface OwnTransaction extends RawRows {
   readonly sender: Sender
-  from(table: string): Entries
+  /** @param first the lowest key to give */
+  readonly from: (table: string, first?: string) => Entries
   /** Writes nothing if there is no such row. */
   remove(table: string, key: string): void
   clear(table: string, range: KeyRange): void
@@ -293,7 +294,7 @@ export class Run extends Rows {
     return {
       ...this.#rawRows(),
       sender,
-      from: (table) => this.entriesFrom(table, ''),
+      from: (table, first = '') => this.entriesFrom(table, first),
       remove: (table, key) => {
         if (this.textAt(table, key) !== undefined) this.#write(table, key, undefined)
       },

@@ -91,10 +91,12 @@ import { lateResultCounts } from './late-result-counts.ts'
 import { leaseOutlastsAPause } from './lease-outlasts-a-pause.ts'
 import { recordAppliedByTwo } from './record-applied-by-two.ts'
 import { inboxMissesALostEnd } from './inbox-misses-a-lost-end.ts'
+import { inboxSkipsAnUnreadPartition } from './inbox-skips-an-unread-partition.ts'
 import { inboxReadsANamesake } from './inbox-reads-a-namesake.ts'
 import { batchPublishedAgain } from './batch-published-again.ts'
 import { anyMarkIsTrusted } from './any-mark-is-trusted.ts'
 import { commitBeforeItsBatchIsNamed } from './commit-before-its-batch-is-named.ts'
+import { timerOvertakesABacklog } from './timer-overtakes-a-backlog.ts'
 import { timersByTheLocalClock } from './timers-by-the-local-clock.ts'
 import { keysOvertake } from './keys-overtake.ts'
 import { idsAgeByTheWallClock } from './ids-age-by-the-wall-clock.ts'
@@ -282,6 +284,8 @@ export const mutants: readonly Mutant[] = [
   recordAppliedByTwo,
   inboxMissesALostEnd,
   inboxReadsANamesake,
+  inboxSkipsAnUnreadPartition,
+  timerOvertakesABacklog,
   batchPublishedAgain,
   anyMarkIsTrusted,
   commitBeforeItsBatchIsNamed,

@@ -11,7 +11,7 @@ export const recordAppliedByTwo: Mutant = {
   patches: [
     {
       file: 'src/store/inbox/applier.ts',
-      find: 'if (own.get(table, String(partition)) !== cursor.text) continue',
+      find: 'if (own.get(inbox.table, String(cursor.partition)) !== cursor.text) return undefined',
       replace: '',
     },
   ],

@@ -4,6 +4,7 @@ import type { InboxRecord } from '../../../src/store/index.ts'
 import { check, checkEqual } from '../checks.ts'
 import { isOrdered } from './model.ts'
 import type { Message } from './model.ts'
+import { OrderAudit } from './order.ts'
 import type { PipelineScene } from './scene.ts'
 import { INPUT, NAME_HEADER, OUTPUT } from './tables.ts'
 import { headerOf, OUTPUT_PARTITIONS, textOf } from './topics.ts'
@@ -20,6 +21,7 @@ export class Audit {
   seek: Seek | null = null
   /** All that a consumer has found in the output. */
   readonly published = new Set<Message>()
+  readonly #order: OrderAudit
   readonly #scene: PipelineScene
   readonly #topics: Topics
   readonly #losesEnds: boolean
@@ -29,6 +31,7 @@ export class Audit {
 
   constructor(scene: PipelineScene, topics: Topics, losesEnds: boolean) {
     this.#scene = scene
+    this.#order = new OrderAudit(scene)
     this.#topics = topics
     this.#losesEnds = losesEnds
   }
@@ -40,10 +43,17 @@ export class Audit {
       if (!applied.has(text)) this.#passedOver.add(text)
   }
 
+  /** Notes what the inbox can read from now on. Records that may be lost again prove nothing. */
+  async noteStableEnds(): Promise<void> {
+    const found = this.#losesEnds ? null : await this.#topics.findStableEnds()
+    if (found !== null) this.#order.noteStableEnds(found.ends, found.wallMs)
+  }
+
   /** Call it when all is checked, before the input's records are deleted. */
   forgetInput(): void {
     this.#scene.model.applied.length = 0
     this.seek = null
+    this.#order.forget()
   }
 
   forgetOutput(): void {
@@ -63,6 +73,7 @@ export class Audit {
       const own = applied.filter((it) => it.partition === partition)
       return this.#checkPartition(partition, records, own.map(textOf))
     })
+    if (this.#scene.isOrdered) this.#order.check()
     return missing.find((it) => it !== null) ?? null
   }
 

@@ -17,6 +17,8 @@ export interface Message {
   readonly form: 'json' | 'bytes' | 'null'
   readonly key: string | undefined
   readonly atMs: number | undefined
+  /** It is a timer that has joined the order of the inbox. */
+  readonly isInOrder: boolean
   /** A header that makes it large. */
   readonly padding: string | undefined
   readonly sender: Run
@@ -35,6 +37,8 @@ export interface Run {
   readonly cancelled: Message[]
   readonly finishes?: Message
   readonly record?: InboxRecord
+  /** For a record: every clock that counts had shown this time when the function ran. */
+  earliestMs?: number
   /** Its function has returned. */
   isWhole?: boolean
 }
@@ -43,7 +47,10 @@ export function isOrdered(first: Message, second: Message): boolean {
   const { outbox, key, atMs } = first
   const isInOneLane = outbox === 'alarms' || (key !== undefined && key === second.key)
   const isDueFirst = atMs === undefined || atMs <= (second.atMs ?? -Infinity)
-  return outbox === second.outbox && isInOneLane && isDueFirst
+  // A timer of the order waits for no other timer, and its `done` for no message.
+  const isApart =
+    first.isInOrder !== second.isInOrder && (atMs !== undefined || outbox === 'alarms')
+  return outbox === second.outbox && isInOneLane && isDueFirst && !isApart
 }
 
 export class Model {
@@ -59,6 +66,10 @@ export class Model {
 
   constructor(count: (what: string) => void) {
     this.#count = count
+  }
+
+  get history(): readonly Run[] {
+    return this.#durable
   }
 
   get depth(): number {

@@ -16,6 +16,8 @@ export interface PipelinePlan {
   /** So many programs are killed or paused in the middle of publishing. */
   readonly aimedFaults: number
   readonly stories: readonly Story[]
+  /** Otherwise the inbox has left the order. */
+  readonly isOrdered: boolean
 }
 
 /** Null for the odd seeds, whose programs are those of `../program.ts`. */
@@ -30,5 +32,6 @@ export function drawPipeline(seed: number): PipelinePlan | null {
     seeks: !losesEnds && prng.chance(0.5),
     aimedFaults: prng.int(0, 3),
     stories: [losesEnds ? 'lose' : prng.pick(STORIES), prng.pick(STORIES)],
+    isOrdered: prng.chance(0.85),
   }
 }

@@ -126,7 +126,9 @@ export class PipelineProgram {
         alarms: { done },
         ...(scene.host.isShared && { events: { topic: OUTPUT } }),
       },
-      ...(hasInbox && { inboxes: { [INPUT]: { apply, from: scene.fromMs } } }),
+      ...(hasInbox && {
+        inboxes: { [INPUT]: { apply, from: scene.fromMs, ordered: scene.isOrdered } },
+      }),
       sizeBytesMax: SIZE_BYTES_MAX,
       snapshotBytes: this.#snapshotBytes,
       onEvent: ({ event, message }) => this.#onEvent(event, message),

@@ -39,6 +39,8 @@ export class PipelineScenario extends StoreClusterScenario {
     super(profile, trace)
     const client = clientOn(this.world.machine('writer').process('app'), profile)
     this.#plan = plan
+    this.#pipeline.isOrdered = plan.isOrdered
+    this.#pipeline.recordsSetTimers = !plan.seeks
     this.#topics = new Topics(client, this.poller, this.world.prng('writer'), !plan.losesEnds)
     this.#audit = new Audit(this.#pipeline, this.#topics, plan.losesEnds)
   }
@@ -71,6 +73,7 @@ export class PipelineScenario extends StoreClusterScenario {
     for (const step of [growing, seeking]) if (step) this.spawn(step)
     while (world.nowMs < this.#endMs) {
       await this.#topics.writeSome()
+      await this.#audit.noteStableEnds()
       await this.sleep(prng.int(0, 700))
     }
     await growing

@@ -18,6 +18,9 @@ export class PipelineScene {
   isCalm = false
   /** While it is false, the programs are deployed without their inbox. */
   readsInput: boolean
+  isOrdered = true
+  /** The inbox's function sets timers. A record that counts again would give two timers one id. */
+  recordsSetTimers = false
   /** From when on the inbox reads. */
   fromMs: number | undefined
   /** Poisoned records throw, and so does the handler for this key. */
@@ -27,6 +30,7 @@ export class PipelineScene {
   failingKey: string | null = null
   readonly #clocks: readonly Machine[]
   #aheadMs = 0
+  #behindMs = 0
 
   /** @param clocks the machines whose time counts for timers */
   constructor(world: World, host: Host, clocks: readonly Machine[]) {
@@ -42,7 +46,14 @@ export class PipelineScene {
   latestMs(): number {
     const trueMs = this.world.wallStartMs + this.world.nowMs
     this.#aheadMs = Math.max(this.#aheadMs, ...this.#clocks.map(({ wallMs }) => wallMs - trueMs))
+    this.#behindMs = Math.max(this.#behindMs, ...this.#clocks.map(({ wallMs }) => trueMs - wallMs))
     return Math.ceil(trueMs + this.#aheadMs) + 1
+  }
+
+  /** No clock that counts has been further behind. */
+  earliestMs(): number {
+    this.latestMs()
+    return this.world.wallStartMs + this.world.nowMs - this.#behindMs
   }
 
   /** Call it for a message that has left the timers. */

@@ -68,7 +68,7 @@ export const STORIES: Readonly<Record<Story, (stage: Stage) => Promise<void>>> =
     await deploy(stage, true)
   },
 
-  /** A record whose function throws holds up its own partition, and no other. */
+  /** A record whose function throws holds up all that is later. Outside the order, it holds up only its partition. */
   async poison(stage) {
     const { ending, topics } = stage
     const { scene } = ending
@@ -82,9 +82,13 @@ export const STORIES: Readonly<Record<Story, (stage: Stage) => Promise<void>>> =
       return scene.reports.some((it) => it.includes(text))
     })
     const other = await topics.write(1)
-    await ending.until('a partition beside one that fails', () =>
-      scene.model.applied.some((it) => it.partition === 1 && it.offset === other),
-    )
+    const isApplied = (): boolean =>
+      scene.model.applied.some((it) => it.partition === 1 && it.offset === other)
+    if (scene.isOrdered) {
+      await stage.sleep(1_000)
+      await ending.transact(() => {})
+      check(!isApplied(), 'time order', `1@${other} has overtaken a record that fails`)
+    } else await ending.until('a partition beside one that fails', isApplied)
     scene.isPoisonous = false
   },
 

@@ -1,5 +1,5 @@
 /** The other clients of a pipeline's topics: they write its input, administer both, and read them. */
-import { present } from '../../../src/base/index.ts'
+import { partitionName, present } from '../../../src/base/index.ts'
 import type { Prng } from '../../../src/base/index.ts'
 import {
   addPartitions,
@@ -107,6 +107,15 @@ export class Topics {
       return true
     }
     if ((await unlessFault(transact())) === null) this.#producer = null
+  }
+
+  /** Tries once to find the input's last stable offsets, by partition, and gives the writer's time after that. */
+  async findStableEnds(): Promise<{ ends: number[]; wallMs: number } | null> {
+    const client = this.#client
+    const places = this.#partitionsOf(INPUT)
+    const found = await unlessFault(listOffsets(client, places, END, 'read_committed'))
+    const ends = places.map((it) => found?.get(partitionName(it)) ?? 0)
+    return found && { ends, wallMs: client.io.clock.wallMs() }
   }
 
   /** Aborts what {@link writeSome} has left open. */

@@ -52,7 +52,10 @@ export class Work {
     const count = this.#counts.get(outbox) ?? 0
     if (part === undefined) this.#counts.set(outbox, count + 1)
     model.ids.identified(id, `${this.#origin ?? name} ${outbox} ${part ?? count}`)
-    const message = { outbox, id, name, form, key, atMs, padding, sender: this.run }
+    const { record, finishes } = this.run
+    const isByOrder = record !== undefined || (finishes?.outbox === 'alarms' && finishes.isInOrder)
+    const isInOrder = atMs !== undefined && isByOrder && this.#scene.isOrdered
+    const message = { outbox, id, name, form, key, atMs, isInOrder, padding, sender: this.run }
     model.add(message)
     return message
   }
@@ -90,11 +93,13 @@ export class Work {
     const chance = finishes === undefined ? 0.55 : scene.isCalm ? 0 : 0.2
     for (let index = 0; index < 4 && prng.chance(chance); index++) {
       const outbox = prng.pick(scene.outboxes)
-      // A record that counts again would give two timers one id.
-      const isTimed = record === undefined && prng.chance(outbox === 'alarms' ? 0.9 : 0.3)
+      const mayBeTimed = record === undefined || scene.recordsSetTimers
+      const isTimed = mayBeTimed && prng.chance(outbox === 'alarms' ? 0.9 : 0.3)
       this.send(outbox, {
         key: prng.pick(KEYS),
-        atMs: isTimed ? scene.latestMs() + prng.pick(DELAYS_MS) : undefined,
+        atMs: isTimed
+          ? (record?.timestampMs ?? scene.latestMs()) + prng.pick(DELAYS_MS)
+          : undefined,
         form: prng.pick(['json', 'json', 'bytes', outbox === 'events' ? 'null' : 'json']),
         ...(this.#origin !== undefined && prng.chance(0.3) && { part: `part ${index}` }),
       })
@@ -107,6 +112,7 @@ export function work(scene: PipelineScene, tx: Transaction<Tables>, prng: Prng, 
   return scene.failing(() => {
     const own = new Work(scene, tx, order)
     const { run } = own
+    if (order.record !== undefined) run.earliestMs = scene.earliestMs()
     const cause = order.origin ?? 'a caller'
     scene.world.note(`program: ${run.number} follows ${run.base?.number} for ${cause}`)
     for (const timer of run.timers) {

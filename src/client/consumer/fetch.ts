@@ -10,6 +10,7 @@ import {
   verifyBatch,
   wholeBatches,
 } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
 import type { NodeConnection, SendOptions } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { isolationLevels } from '../offsets/list-offsets.ts'
@@ -161,17 +162,10 @@ export function* batchesOf(
 ): Generator<FetchedBatch> {
   const buffer = fetched.records
   if (buffer === null) return
-  const filter = new AbortedFilter(fetched.abortedTransactions)
   const { topic, partitionIndex: partition } = fetched
   const wanted = { first: position, end: wantedEnd }
-  for (const header of wholeBatches(buffer)) {
+  for (const { header, isVisible } of verifiedBatchesOf(fetched, position)) {
     const offsetEnd = offsetEndOf(header)
-    const problem = verifyBatch(buffer, header.position, buffer.length)
-    if (problem !== null) {
-      const where = `${partitionName(topic, partition)} at offset ${header.baseOffset}`
-      throw new DamagedBatchError(`Cannot read the batch of ${where}: ${problem.message}`)
-    }
-    const isVisible = filter.passes(buffer, header) && offsetEnd > position
     const records = isVisible ? readRecords(buffer, header, READ_LIMIT_BYTES, wanted) : []
     const timestampType = isLogAppendTime(header) ? 'logappend' : 'create'
     const source = {
@@ -182,6 +176,29 @@ export function* batchesOf(
       nodeId,
     } as const
     yield { source, records, offsetEnd }
+  }
+}
+
+/**
+ * Yields the headers of one partition's batches, and decodes no record. A batch is visible unless it is
+ * aborted, a control batch, or wholly before `position`.
+ *
+ * @throws DamagedBatchError
+ */
+export function* verifiedBatchesOf(
+  fetched: Pick<FetchedPartition, 'topic' | 'partitionIndex' | 'records' | 'abortedTransactions'>,
+  position: number,
+): Generator<{ readonly header: BatchHeader; readonly isVisible: boolean }> {
+  const { topic, partitionIndex, records: buffer } = fetched
+  if (buffer === null) return
+  const filter = new AbortedFilter(fetched.abortedTransactions)
+  for (const header of wholeBatches(buffer)) {
+    const problem = verifyBatch(buffer, header.position, buffer.length)
+    if (problem !== null) {
+      const where = `${partitionName(topic, partitionIndex)} at offset ${header.baseOffset}`
+      throw new DamagedBatchError(`Cannot read the batch of ${where}: ${problem.message}`)
+    }
+    yield { header, isVisible: filter.passes(buffer, header) && offsetEndOf(header) > position }
   }
 }
 

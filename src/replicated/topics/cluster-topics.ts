@@ -1,7 +1,7 @@
 /** Gives a store the topics of its cluster, through Kafka's own APIs. `store/topics.ts` documents it. */
 import { partitionName } from '../../base/index.ts'
 import { listOwners, ownerText, visibleTopics } from '../../client/admin/index.ts'
-import { batchesOf, isUnreadable, sendFetch } from '../../client/consumer/index.ts'
+import { sendFetch } from '../../client/consumer/index.ts'
 import type { FetchedPartition } from '../../client/consumer/index.ts'
 import { askLeaders, checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
@@ -9,13 +9,9 @@ import { END, offsetsOnNode, START } from '../../client/offsets/index.ts'
 import { TransactionalProducer } from '../../client/transactional/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Codec } from '../../records/index.ts'
-import type { Fetched, FetchedRecord, Place, TopicLayout, Topics } from '../../store/index.ts'
+import type { Fetched, Place, TopicLayout, Topics, Wanted } from '../../store/index.ts'
+import { fetchedIn } from './chunk.ts'
 
-const WAIT_MS = 500
-/** What one fetch asks for in all, and at least for each partition. */
-const FETCH_BYTES = { all: 256 * 1024, partitionMin: 16 * 1024 }
-/** Compressed batches can grow a thousandfold. The rest of such an answer is fetched again. */
-const DECODED_BYTES_MAX = 8 * 1024 * 1024
 /** How soon a writer notices new partitions. */
 const METADATA_AGE_MS = 5000
 
@@ -63,42 +59,49 @@ export class ClusterTopics implements Topics {
   }
 
   async fetch(
-    topic: string,
-    layout: TopicLayout,
     leaderId: number,
-    from: ReadonlyMap<number, Place>,
+    wanted: readonly Wanted[],
+    { connection, waitMs }: Parameters<Topics['fetch']>[2],
   ) {
     const client = this.#client
-    const positions = Array.from(from, ([partition, { offset, epoch }]) => ({
-      topic,
-      topicId: layout.id,
-      partition,
-      position: offset,
-      lastFetchedEpoch: epoch,
-      currentLeaderEpoch: layout.partitions[partition]?.leaderEpoch ?? -1,
-    }))
-    const action = `fetch from '${topic}'`
+    const positions = wanted.map(
+      ({ topic, layout, partition, from: { offset, epoch }, bytesMax }) => ({
+        topic,
+        topicId: layout.id,
+        partition,
+        position: offset,
+        lastFetchedEpoch: epoch,
+        currentLeaderEpoch: layout.partitions[partition]?.leaderEpoch ?? -1,
+        bytesMax,
+      }),
+    )
+    const action = `fetch from '${[...new Set(wanted.map((it) => it.topic))].join("' and '")}'`
     if (leaderId < 0) throw new KafkaError(errorCodes.LEADER_NOT_AVAILABLE, action)
-    const node = await client.node(leaderId, `${this.#store}:inbox:${topic}`)
+    const node = await client.node(leaderId, `${this.#store}:${connection}`)
     const { errorCode, partitions } = await sendFetch(node, positions, {
-      waitMs: WAIT_MS,
-      timeoutMs: WAIT_MS + client.timeoutMs,
+      waitMs,
+      timeoutMs: waitMs + client.timeoutMs,
       isolation: 'read_committed',
-      partitionBytesMax: Math.max(
-        FETCH_BYTES.partitionMin,
-        Math.floor(FETCH_BYTES.all / from.size),
-      ),
     })
     checkError(errorCode, action)
-    const answers = new Map<number, Fetched>()
+    // An answer has either the name or the id of each topic.
+    const byTopic = new Map<string, FetchedPartition[]>()
     for (const it of partitions) {
-      const place = from.get(it.partitionIndex)
-      if (place === undefined) continue
-      const answer = await this.#read({ ...it, topic }, place).catch((error: unknown): Fetched => ({
-        kind: 'failed',
-        error,
-      }))
-      answers.set(it.partitionIndex, answer)
+      const key = it.topic || it.topicId
+      const ofTopic = byTopic.get(key) ?? []
+      byTopic.set(key, ofTopic)
+      ofTopic[it.partitionIndex] = it
+    }
+    const answers: Array<Fetched | undefined> = []
+    for (const { topic, layout, partition, from } of wanted) {
+      const found = (byTopic.get(layout.id) ?? byTopic.get(topic))?.[partition]
+      try {
+        if (found?.errorCode === errorCodes.OFFSET_OUT_OF_RANGE)
+          answers.push(await this.#rangeOf(topic, partition))
+        else answers.push(found && fetchedIn(Object.assign(found, { topic }), from))
+      } catch (error) {
+        answers.push({ kind: 'failed', error })
+      }
     }
     return answers
   }
@@ -152,37 +155,9 @@ export class ClusterTopics implements Topics {
     return topic as TopicMetadata
   }
 
-  async #read(fetched: FetchedPartition, from: Place): Promise<Fetched> {
-    const { topic, partitionIndex, errorCode, divergingEpoch } = fetched
-    if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
-      const [start] = await this.offsets(topic, [partitionIndex], 'start')
-      const [end] = await this.offsets(topic, [partitionIndex], 'end')
-      return { kind: 'outOfRange', start: start?.offset ?? 0, end: end?.offset ?? 0 }
-    }
-    checkError(errorCode, `fetch offset ${from.offset} of ${partitionName(topic, partitionIndex)}`)
-    const { epoch, endOffset } = divergingEpoch
-    if (endOffset >= 0) return { kind: 'diverged', next: { offset: endOffset, epoch } }
-    return decode(fetched, from)
+  async #rangeOf(topic: string, partition: number): Promise<Fetched> {
+    const [start] = await this.offsets(topic, [partition], 'start')
+    const [end] = await this.offsets(topic, [partition], 'end')
+    return { kind: 'outOfRange', start: start?.offset ?? 0, end: end?.offset ?? 0 }
   }
-}
-
-/** The batches before a damaged one come first. The next fetch throws. */
-function decode(fetched: FetchedPartition, from: Place): Fetched {
-  const records: FetchedRecord[] = []
-  let next = from
-  let sizeBytes = 0
-  try {
-    for (const batch of batchesOf(fetched, from.offset, -1)) {
-      const epoch = batch.source.leaderEpoch
-      for (const { offset, timestampMs, key, value, headers } of batch.records) {
-        records.push({ offset, epoch, timestampMs, key, value, headers })
-        sizeBytes += 64 + (key?.length ?? 0) + (value?.length ?? 0)
-      }
-      if (batch.offsetEnd > next.offset) next = { offset: batch.offsetEnd, epoch }
-      if (sizeBytes > DECODED_BYTES_MAX) break
-    }
-  } catch (error) {
-    if (next === from || !isUnreadable(error)) throw error
-  }
-  return { kind: 'records', records, next }
 }

@@ -92,27 +92,29 @@ test.each<[string, (tx: Tx) => unknown]>([
         .catch(() => {}),
   ],
   ['writes too much', (tx) => tx.set('things', 'big', 'x'.repeat(2 ** 20))],
-])('a record whose function %s is named, and holds up only its partition', (_, fail) =>
-  replicated(async (place) => {
-    await addTopic(place, 'in', 2)
-    await produce(place, 'in', 'ab!c')
-    await produce(place, 'in', 'xy', 1)
-    let isBroken = true
-    const apply = (tx: Tx, record: InboxRecord): unknown => {
-      append(tx, record)
-      return isBroken && String(record.value) === '!' ? fail(tx) : undefined
-    }
-    const store = await place.open({ inboxes: { in: apply } })
-    await place.world.sleep(2000)
-    expect([appliedIn(store), new Set(place.events()), await storedErrors(store)]).toEqual([
-      'ab|xy',
-      new Set(['log.inbox.failed']),
-      { 'inbox:in:0': expect.stringContaining('offset 2 of partition 0') as string },
-    ])
-    isBroken = false
-    await place.world.sleep(5000)
-    expect([appliedIn(store), await storedErrors(store)]).toEqual(['ab!c|xy', {}])
-  })(),
+])(
+  'a record whose function %s is named, and outside the order holds up only its partition',
+  (_, fail) =>
+    replicated(async (place) => {
+      await addTopic(place, 'in', 2)
+      await produce(place, 'in', 'ab!c')
+      await produce(place, 'in', 'xy', 1)
+      let isBroken = true
+      const apply = (tx: Tx, record: InboxRecord): unknown => {
+        append(tx, record)
+        return isBroken && String(record.value) === '!' ? fail(tx) : undefined
+      }
+      const store = await place.open({ inboxes: { in: { apply, ordered: false } } })
+      await place.world.sleep(2000)
+      expect([appliedIn(store), new Set(place.events()), await storedErrors(store)]).toEqual([
+        'ab|xy',
+        new Set(['log.inbox.failed']),
+        { 'inbox:in:0': expect.stringContaining('offset 2 of partition 0') as string },
+      ])
+      isBroken = false
+      await place.world.sleep(5000)
+      expect([appliedIn(store), await storedErrors(store)]).toEqual(['ab!c|xy', {}])
+    })(),
 )
 
 describe('an inbox', { tags: 'ci' }, () => {
@@ -436,6 +438,9 @@ describe('an inbox', { tags: 'ci' }, () => {
   test.each<[object, string]>([
     [{ inboxes: { in: async () => {} } }, 'synchronous'],
     [{ inboxes: { in: { apply: append, form: 0 } } }, "no option 'form'"],
+    [{ inboxes: { in: { apply: append, onFailure: async () => {} } } }, 'onFailure runs in'],
+    [{ inboxes: { in: { apply: append, onFailure: 'skip' } } }, 'onFailure is string'],
+    [{ inboxes: { in: { apply: append, ordered: 'no' } } }, 'ordered is string'],
     [{ inboxes: { log: append } }, 'its own topics'],
     [{ outboxes: { mails: { topic: 'log.meta' } } }, 'its own topics'],
     [{ outboxes: { mails: { topic: 'out', done() {} } } }, 'has no done'],

@@ -53,8 +53,13 @@ export function timerIdsTable(outbox: string): string {
   return `timer-ids:${outbox}`
 }
 
-export function timerKey(dueMs: number, sequence: number): string {
-  return `${digitsOf(dueMs)}-${digitsOf(sequence)}`
+/** @param isOrdered the timer takes its place among the records of the inboxes: see `inbox/merge.ts` */
+export function timerKey(dueMs: number, sequence: number, isOrdered: boolean): string {
+  return `${digitsOf(dueMs)}${isOrdered ? '_' : '-'}${digitsOf(sequence)}`
+}
+
+export function isOrderedTimer(key: string): boolean {
+  return key[SEQUENCE_DIGITS] === '_'
 }
 
 export function dueMsOf(key: string): number {

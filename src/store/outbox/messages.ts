@@ -1,7 +1,9 @@
 /** Reads the two tables of an outbox as one, in which each row is an envelope. */
+import type { OutboxMessage } from '../contracts.ts'
+import { headersByName } from '../headers.ts'
 import type { StoreState } from '../state.ts'
-import { envelopeText } from './envelope.ts'
-import { envelopeTable, outboxTable } from './format.ts'
+import { bytesOf, envelopeText, headersIn, parseEnvelope, valueIn } from './envelope.ts'
+import { envelopeTable, outboxTable, parseMessageKey } from './format.ts'
 
 type Entries = Generator<readonly [key: string, text: string], undefined>
 
@@ -20,6 +22,24 @@ export function* mergedMessages(
   }
   if (next !== undefined) yield next
   return yield* envelopes ?? []
+}
+
+/** A new copy of the message with this row, for `handle` or `done`. */
+export function messageOf(
+  key: string,
+  text: string,
+  attempt: number,
+  signal: AbortSignal,
+): OutboxMessage<unknown> {
+  const envelope = parseEnvelope(text)
+  return {
+    ...parseMessageKey(key),
+    value: valueIn(envelope),
+    ...(envelope.key !== undefined && { key: bytesOf(envelope.key) }),
+    ...(envelope.headers && { headers: headersByName(headersIn(envelope)) }),
+    attempt,
+    signal,
+  }
 }
 
 /** The durable messages that wait in an outbox. */

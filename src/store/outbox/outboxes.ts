@@ -5,8 +5,7 @@ import { withProcessKeptAlive } from '../../io/index.ts'
 import { notStored } from '../appender.ts'
 import { invalid, isNotWritable } from '../errors.ts'
 import type { StoreContext, StoreHost } from '../host.ts'
-import { inboxTable } from '../inbox/format.ts'
-import { Inbox } from '../inbox/inbox.ts'
+import { InboxGroup, inboxGroupsOf } from '../inbox/group.ts'
 import { Problems } from '../problems.ts'
 import type { Transactor } from '../transactor.ts'
 import { checkOutbox } from '../view.ts'
@@ -21,13 +20,13 @@ import { Worker } from './worker.ts'
 const REQUIRE_DONE_RETRY_MS = 1000
 
 /**
- * By the names of the outboxes that this instance serves, and the tables of its inboxes. They must see
+ * By the names of the outboxes that this instance serves, and of its groups of inboxes. They must see
  * the replay of the log.
  */
 export function leasesFor({ settings, io, isShared }: StoreHost): ReadonlyMap<string, Lease> {
-  const { outboxes, outboxTopics, inboxes } = settings
+  const { outboxes, outboxTopics } = settings
   const served = [...outboxes.keys()].filter((name) => outboxes.get(name) ?? outboxTopics.has(name))
-  const names = isShared ? [...served, ...Array.from(inboxes.keys(), inboxTable)] : []
+  const names = isShared ? [...served, ...inboxGroupsOf(settings).map((it) => it.name)] : []
   return new Map(names.map((name) => [name, new Lease(name, io)]))
 }
 
@@ -116,10 +115,8 @@ export class OpenedOutboxes {
       else continue
       this.#workers.push(new Timers(own, clock, lease))
     }
-    for (const [name, inbox] of settings.inboxes) {
-      const own = { ...shared, name, label: `the inbox '${name}' of ${settings.label}` }
-      this.#workers.push(new Inbox(own, inbox, topics, leaseOf(inboxTable(name))))
-    }
+    for (const plan of inboxGroupsOf(settings))
+      this.#workers.push(new InboxGroup(shared, plan, { topics, clock, lease: leaseOf(plan.name) }))
   }
 
   /** Rejects with LogError. */

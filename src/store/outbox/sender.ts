@@ -54,6 +54,8 @@ interface Box {
 }
 
 export class Sender {
+  /** If it is set, the timers that this run sends join the order of the inboxes, and it hears of each. */
+  onOrderedTimer: ((outbox: string, key: string) => void) | null = null
   readonly #rows: RawRows
   readonly #host: Pick<StoreHost, 'settings' | 'io'>
   readonly #storeId: string
@@ -106,7 +108,8 @@ export class Sender {
     const text = envelopeText(content, key, withTrace(outbox, id, headers))
     if (atMs === null) rows.add(box.envelopes, messageKey(sequence, id, box.hasDone), text)
     else {
-      const dueKey = timerKey(atMs, sequence)
+      const dueKey = timerKey(atMs, sequence, this.onOrderedTimer !== null)
+      this.onOrderedTimer?.(outbox, dueKey)
       rows.add(timersTable(outbox), dueKey, timerText(id, text))
       this.#setTimerKeys(outbox, id, [...this.#timerKeys(outbox, id), dueKey])
     }
@@ -127,13 +130,18 @@ export class Sender {
 
   /** Moves the timer with this row to the end of its outbox. */
   fire(outbox: string, dueKey: string, text: string): void {
+    const { key, envelope } = this.takeTimer(outbox, dueKey, text)
+    this.#rows.add(envelopeTable(outbox), key, envelope)
+  }
+
+  /** Deletes the timer with this row, and returns the row that its message would get in the outbox. */
+  takeTimer(outbox: string, dueKey: string, text: string): { key: string; envelope: string } {
     const box = this.#boxes.get(outbox) ?? this.#open(`send to '${outbox}'`, outbox)
     const { id, envelope } = splitTimer(text)
     const others = this.#timerKeys(outbox, id).filter((it) => it !== dueKey)
     this.#rows.put(timersTable(outbox), dueKey, undefined)
     this.#setTimerKeys(outbox, id, others)
-    const key = messageKey(this.#nextSequence(box), id, box.hasDone)
-    this.#rows.add(box.envelopes, key, envelope)
+    return { key: messageKey(this.#nextSequence(box), id, box.hasDone), envelope }
   }
 
   /** There are several if a request or a record was applied again while its timer waited. */

@@ -25,6 +25,8 @@ type Done = (tx: Transaction<AnyTables>, result: unknown, message: Message) => u
 export interface Handler {
   readonly handle: (message: Message) => unknown
   readonly done: Done | undefined
+  /** The program has given no `handle`. */
+  readonly hasOnlyDone: boolean
   readonly concurrency: number
   readonly timeoutMs: number
 }
@@ -69,6 +71,7 @@ export function receiverOf(name: string, unchecked: unknown): Handler | string |
   return {
     handle: (handle as Handler['handle']).bind(options),
     done: (done as Done | undefined)?.bind(options),
+    hasOnlyDone: isTimer,
     concurrency: wholeNumber('concurrency', 1, CONCURRENCY_MAX),
     timeoutMs: wholeNumber('timeoutMs', TIMEOUT_MS.byDefault, TIMEOUT_MS.max),
   }

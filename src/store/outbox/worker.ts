@@ -9,14 +9,14 @@ import { assert, retryDelayMs } from '../../base/index.ts'
 import { within } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { describeThrown } from '../errors.ts'
-import { headerList, headersByName } from '../headers.ts'
+import { headerList } from '../headers.ts'
 import { Loop, RETRY_MS } from '../loop.ts'
 import { inTraceOf } from '../tracing.ts'
-import { bytesOf, headersIn, keyTextIn, parseEnvelope, valueIn } from './envelope.ts'
+import { keyTextIn } from './envelope.ts'
 import { DONE_TABLE, LACKS_DONE, needsDone, parseMessageKey } from './format.ts'
 import { Lanes } from './lanes.ts'
 import type { Lease } from './lease.ts'
-import { Messages } from './messages.ts'
+import { messageOf, Messages } from './messages.ts'
 import { noteFailure, Results } from './results.ts'
 import type { OutboxContext } from './results.ts'
 import { failureIn } from './returned.ts'
@@ -169,17 +169,7 @@ export class Worker {
     const stop = new AbortController()
     const { signal } = stop
     const attempt = ++task.attemptCount
-    const newMessage = (): Message => {
-      const envelope = parseEnvelope(text)
-      return {
-        ...parseMessageKey(task.key),
-        value: valueIn(envelope),
-        ...(envelope.key !== undefined && { key: bytesOf(envelope.key) }),
-        ...(envelope.headers && { headers: headersByName(headersIn(envelope)) }),
-        attempt,
-        signal,
-      }
-    }
+    const newMessage = (): Message => messageOf(task.key, text, attempt, signal)
     const handle = (message: Message): unknown =>
       message.headers
         ? inTraceOf(name, headerList(message.headers), () => handler.handle(message))

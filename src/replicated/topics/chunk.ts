@@ -1,0 +1,95 @@
+/** Checks what a leader has answered for one partition, and decodes its records when the store needs them. */
+import { partitionName, present } from '../../base/index.ts'
+import { isUnreadable, verifiedBatchesOf } from '../../client/consumer/index.ts'
+import type { FetchedPartition } from '../../client/consumer/index.ts'
+import { checkError } from '../../client/index.ts'
+import {
+  BATCH_HEADER_SIZE,
+  codecOf,
+  offsetEndOf,
+  READ_LIMIT_BYTES,
+  readBatchHeader,
+  readRecords,
+} from '../../records/index.ts'
+import { copyOfRecord, RECORD_BYTES, recordBytes } from '../../store/index.ts'
+import type { Chunk, Fetched, FetchedRecord, Place } from '../../store/index.ts'
+
+/** Throws the partition's error. The batches before a damaged one come first, and the next fetch throws. */
+export function fetchedIn(fetched: FetchedPartition, from: Place): Fetched {
+  const { topic, partitionIndex, errorCode, divergingEpoch, records: bytes } = fetched
+  if (errorCode !== 0)
+    checkError(errorCode, `fetch offset ${from.offset} of ${partitionName(topic, partitionIndex)}`)
+  const { epoch, endOffset } = divergingEpoch
+  if (endOffset >= 0) return { kind: 'diverged', next: { offset: endOffset, epoch } }
+  const positions: number[] = []
+  let [next, end, batchBytes] = [from, 0, 0]
+  try {
+    for (const { header, isVisible } of verifiedBatchesOf(fetched, from.offset)) {
+      const offset = offsetEndOf(header)
+      if (isVisible) positions.push(header.position)
+      if (offset > next.offset) next = { offset, epoch: header.leaderEpoch }
+      end = header.position + header.sizeBytes
+      batchBytes = Math.max(batchBytes, header.sizeBytes)
+    }
+  } catch (error) {
+    if (next === from || !isUnreadable(error)) throw error
+  }
+  if (end === 0 && bytes !== null && bytes.length >= BATCH_HEADER_SIZE)
+    batchBytes = readBatchHeader(bytes, 0).sizeBytes
+  // A copy, because a partition that waits would otherwise keep the answer for all partitions in memory.
+  const chunk =
+    bytes === null || positions.length === 0
+      ? null
+      : new BatchChunk(Buffer.from(bytes.subarray(0, end)), positions, from.offset)
+  const isAtEnd = next.offset >= fetched.lastStableOffset
+  return { kind: 'records', chunk, next, isAtEnd, batchBytes }
+}
+
+class BatchChunk implements Chunk {
+  nextTimestampMs: number | null = null
+  readonly #bytes: Buffer
+  /** Of the batches that a consumer may see. */
+  readonly #positions: readonly number[]
+  #index = 0
+  /** The records before it have been given, or are not wanted. */
+  #offset: number
+
+  constructor(bytes: Buffer, positions: readonly number[], offset: number) {
+    this.#bytes = bytes
+    this.#positions = positions
+    this.#offset = offset
+  }
+
+  get sizeBytes(): number {
+    return this.#bytes.length
+  }
+
+  get isDecoded(): boolean {
+    return this.#index === this.#positions.length
+  }
+
+  decode(bytesMax: number, takesFirst: boolean): FetchedRecord[] {
+    const position = present(this.#positions[this.#index], 'A chunk is decoded once')
+    const header = readBatchHeader(this.#bytes, position)
+    const epoch = header.leaderEpoch
+    // At least one more than fit, so that the record after the last is known.
+    const countMax = Math.ceil(bytesMax / RECORD_BYTES) + 2
+    const wanted = { first: this.#offset, end: Infinity, countMax }
+    const all = readRecords(this.#bytes, header, READ_LIMIT_BYTES, wanted)
+    const records: FetchedRecord[] = []
+    let sizeBytes = 0
+    for (const record of all) {
+      sizeBytes += recordBytes(record)
+      if (sizeBytes > bytesMax && !(takesFirst && records.length === 0)) break
+      const { offset, timestampMs, key, value, headers } = record
+      records.push({ offset, epoch, timestampMs, key, value, headers })
+    }
+    const next = all[records.length]
+    this.nextTimestampMs = next?.timestampMs ?? null
+    if (next === undefined) this.#index += 1
+    else this.#offset = next.offset
+    // A few records must not keep their whole batch in memory, which may be a thousand times its stored size.
+    const isPart = records.length < header.recordCount && codecOf(header) !== 'uncompressed'
+    return isPart ? records.map(copyOfRecord) : records
+  }
+}
