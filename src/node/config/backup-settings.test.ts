@@ -54,11 +54,7 @@ test.each([
   expect(start).not.toThrow('canary')
 })
 
-test("without a backup, an unknown key may be another program's, and only warns", () => {
-  expect(configOf('backup.uri=file:///b').warnings).toEqual([
-    'Ignoring backup.uri: no such key, did you mean backup.url?',
-  ])
-  expect(configOf('backup.schedule=daily').warnings).toEqual([
-    'Ignoring backup.schedule: no such key',
-  ])
+test('a key of the backup that does not exist refuses the start without backup.url too', () => {
+  expect(() => configOf('backup.uri=file:///b')).toThrow('did you mean backup.url?')
+  expect(() => configOf('backup.bucket=b')).toThrow('no such key of the backup')
 })

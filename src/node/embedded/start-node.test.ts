@@ -31,6 +31,7 @@ test.each([
   [{ settings: { 'num.partitions': null } }, 'settings: wanted an object'],
   [{ settings: { 'num.partitions=2': '' } }, 'settings: wanted an object'],
   [{ settings: { 'log.retention.hour': -1 } }, 'did you mean log.retention.hours?'],
+  [{ settings: { 'backup.uri': 'file:///backup' } }, 'did you mean backup.url?'],
   [{ shared: 'yes' }, 'shared: wanted true or false'],
   [{ shared: true, config: 'server.properties' }, 'name its directory with data'],
   [{ onLog: true }, 'onLog: wanted a function'],

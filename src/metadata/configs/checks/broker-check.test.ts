@@ -176,7 +176,7 @@ describe('checkDynamicBrokerConfigs', () => {
   }
 
   it('accepts unknown keys, as Apache Kafka does', () => {
-    expect(messages({ 'log.roll.msec': '5' }, 'default')).toEqual([])
+    expect(messages({ 'log.scrub.interval.msec': '5' }, 'default')).toEqual([])
   })
 
   it('accepts dynamic keys in the scope where they can be set', () => {

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { brokerConfigNames } from '../broker/broker-configs.ts'
+import { brokerConfig, brokerConfigNames } from '../broker/broker-configs.ts'
+import { isWithoutEffect } from '../without-effect.ts'
 import { checkBrokerConfigs, checkDynamicBrokerConfigs } from './broker-check.ts'
+import { slipOf } from './slips.ts'
 
 /** The other names in KafkaConfig.configNames of Apache Kafka 4.3.1. */
 const APACHE = `alter.config.policy.class.name client.quota.callback.class
@@ -205,6 +207,36 @@ describe('slips', () => {
     ['log.retnetion.ms', 'log.retention.ms'],
     ['Log.Retention.Hours', 'log.retention.hours'],
     ['log.retention.days', 'log.retention.ms'],
+    ['backup.uri', 'backup.url'],
+    ['bakup.url', 'backup.url'],
+    ['backups.uri', 'backup.url'],
+    ['backup_url', 'backup.url'],
+    ['backupUrl', 'backup.url'],
+    ['url.backup', 'backup.url'],
+    ['BACKUP_URL', 'backup.url'],
+    ['HIGHWATER_BACKUP_URL', 'backup.url'],
+    ['backup.retention', 'backup.retention.ms'],
+    ['backup.retention.days', 'backup.retention.ms'],
+    ['backup.retension.days', 'backup.retention.ms'],
+    ['backup.interval.seconds', 'backup.interval.ms'],
+    ['logs.dir', 'log.dir'],
+    ['log.dris', 'log.dirs'],
+    ['log-dirs', 'log.dirs'],
+    ['log.directories', 'log.dirs'],
+    ['metadata.log.dirs', 'metadata.log.dir'],
+    ['log.metadata.dir', 'metadata.log.dir'],
+    ['process.role', 'process.roles'],
+    ['controller.quorum.voter', 'controller.quorum.voters'],
+    ['cluster.joins', 'cluster.join'],
+    ['log.retention.gb', 'log.retention.bytes'],
+    ['log.retention.time.ms', 'log.retention.ms'],
+    ['logRetentionDays', 'log.retention.ms'],
+    ['log.roll.days', 'log.roll.ms'],
+    ['offsets.retention.ms', 'offsets.retention.minutes'],
+    ['offsets.retention.days', 'offsets.retention.minutes'],
+    ['log.cleaner.delete.retention.hours', 'log.cleaner.delete.retention.ms'],
+    ['log.cleaner.min.compaction.lag.days', 'log.cleaner.min.compaction.lag.ms'],
+    ['transactional.id.expiration.days', 'transactional.id.expiration.ms'],
     ['offset.retention.minutes', 'offsets.retention.minutes'],
     ['log.clean.up.policy', 'log.cleanup.policy'],
     ['log.cleaner.min.compaction.lag', 'log.cleaner.min.compaction.lag.ms'],
@@ -229,12 +261,41 @@ describe('slips', () => {
   it.each([
     ['retention.ms', 'log.retention.ms'],
     ['retention.hours', 'log.retention.hours'],
+    ['retention.days', 'log.retention.ms'],
+    ['log.path', 'log.dirs'],
+    ['data.dir', 'log.dirs'],
+    ['metadata.dir', 'metadata.log.dir'],
     ['cleanup.policy', 'log.cleanup.policy'],
     ['delete.retention.ms', 'log.cleaner.delete.retention.ms'],
     ['replication.facter', 'replication.factor'],
   ])("%s stops a start, but in the environment it may be an application's", (key, meant) => {
     expect(check({ [key]: '1' }).errors).toEqual([expect.stringContaining(`mean ${meant}?`)])
     expect(fromEnvironment(key).errors).toEqual([])
+    // No application has these prefixes.
+    for (const variable of ['HIGHWATER_X', 'KAFKA_CFG_X'])
+      expect(check({ [key]: '1' }, { [key]: variable }).errors).toHaveLength(1)
+  })
+
+  it("include any unknown key of the backup, but for another program's variable", () => {
+    const refusal = [expect.stringContaining('no such key of the backup')]
+    expect(check({ 'backup.path': '/b' }).errors).toEqual(refusal)
+    expect(fromEnvironment('backup.path').errors).toEqual([])
+    const both = { 'backup.path': '/b', 'backup.url': 'file:///b' }
+    expect(check(both, { 'backup.path': 'KAFKA_BACKUP_PATH' }).errors).toEqual(refusal)
+  })
+
+  it('are found for each key that says where data lies or how long it stays', () => {
+    const keys = brokerConfigNames.filter(
+      (key) => /^backup\.|\.dirs?$|retention|expiration\.ms/.test(key) && !isWithoutEffect(key),
+    )
+    const slips = keys.flatMap((key) => [
+      ...Array.from(key, (_, i) => key.slice(0, i) + key.slice(i + 1)),
+      key.replaceAll('.', '_'),
+      key.replace(/\.(ms|minutes|hours)$/, '.weeks').replace(/\.bytes$/, '.mb'),
+    ])
+    const unknown = slips.filter((it) => brokerConfig(it) === undefined)
+    expect(unknown.length).toBeGreaterThan(500)
+    expect(unknown.filter((it) => slipOf(it, true) === undefined)).toEqual([])
   })
 
   it.each(
@@ -245,7 +306,14 @@ describe('slips', () => {
       client.ssl.keystore.location confluent.authorizer.access.rule.providers
       confluent.tier.local.hotset.ms opa.authorizer.url strimzi.authorization.client.id
       ldap.java.naming.provider.url cruise.control.metrics.topic.retention.ms
-      listener.name.out.oauthbearer.sasl.login.retry.backoff.ms schema.registry.url`),
+      listener.name.out.oauthbearer.sasl.login.retry.backoff.ms schema.registry.url
+      kafka.logs.dir log4j.dir dataDir dataLogDir state.dir plugin.path segment.bytes segment.ms
+      confluent.tier.s3.bucket confluent.tier.backend confluent.log.placement.constraints
+      confluent.security.event.logger.exporter.kafka.topic.retention.ms confluent.cluster.link.enable
+      rsm.config.storage.root rlmm.config.remote.log.metadata.topic.retention.ms s3.data.buckets
+      s3.wal.path remote.log.msk.disable.policy log.deletion.max.segments.per.run
+      log.cleaner.hash.algorithm kafka.http.metrics.port cluster.id cluster.name cluster.url
+      controller.quorum.listeners metadata.max.age.ms metadata.broker.list bootstrap.servers`),
   )('%s is none', (key) => {
     expect([check({ [key]: '1' }).errors, fromEnvironment(key).errors]).toEqual([[], []])
   })

@@ -1,10 +1,9 @@
 import { closestKey, withoutSecrets } from '../../../base/index.ts'
-import { backupConfigs } from '../broker/backup.ts'
 import { brokerConfig, brokerConfigNames } from '../broker/broker-configs.ts'
 import type { ConfigProblem } from '../value.ts'
 import { isWithoutEffect } from '../without-effect.ts'
 import { foreignKey } from './foreign-keys.ts'
-import { slipOf, WRONG_LETTERS_MAX } from './slips.ts'
+import { slipOf } from './slips.ts'
 
 /** Broker key → the environment variable that its value comes from. */
 export type Variables = ReadonlyMap<string, string>
@@ -29,14 +28,22 @@ export function nameVariables(message: string, variables: Variables): string {
   return told
 }
 
+/** Applications name their own variables `KAFKA_…` too, and often share their environment with a node. */
+function isShared(key: string, variables: Variables): boolean {
+  return /^KAFKA_(?!CFG_)/.test(variables.get(key) ?? '')
+}
+
 /**
  * Whether an unknown key is meant for the backup, which must not run otherwise than its user thinks.
- * On a node without one, the key may belong to another program.
+ * On a node without one, a shared variable may belong to another program.
  */
-function isMeantForBackup(key: string, properties: ReadonlyMap<string, string>): boolean {
-  if (!properties.get('backup.url')?.trim()) return false
-  if (key.startsWith('backup.')) return true
-  return closestKey(key, Object.keys(backupConfigs), WRONG_LETTERS_MAX) !== undefined
+function isMeantForBackup(
+  key: string,
+  properties: ReadonlyMap<string, string>,
+  variables: Variables,
+): boolean {
+  if (!key.startsWith('backup.')) return false
+  return !isShared(key, variables) || Boolean(properties.get('backup.url')?.trim())
 }
 
 /** Lists of safe settings often name these beside the brokers' keys. */
@@ -73,7 +80,7 @@ export function checkOtherKeys(
     if (/^config\.providers(\.|$)/.test(key)) continue
     const name = named(key, variables)
     const reason = isOwn(key) ? refuseProvided(key, text, properties) : refuseForeign(key, text)
-    const slip = isOwn(key) ? undefined : slipOf(key, variables.has(key))
+    const slip = isOwn(key) ? undefined : slipOf(key, isShared(key, variables))
     if (key === 'zookeeper.connect' && isOfZooKeeper(properties)) {
       refusals.push(problem(key, refuseZooKeeper(name, text)))
     } else if (reason !== null) {
@@ -90,7 +97,7 @@ export function checkOtherKeys(
       if (isOwn(key) || text.trim() !== '') withoutEffect.push(name)
     } else if (!isOwn(key)) {
       const near = closestKey(key, brokerConfigNames)
-      if (isMeantForBackup(key, properties)) {
+      if (isMeantForBackup(key, properties, variables)) {
         const hint = near === undefined ? '' : `; did you mean ${near}?`
         errors.push(problem(key, `Cannot set ${name}: no such key of the backup${hint}`))
       } else if (near !== undefined) {
