@@ -30,6 +30,17 @@ export {
   UNREGISTERED_CONTROLLER_TEXT,
 } from './job-queues.ts'
 export {
+  evidenceTopicOf,
+  NO_RETENTION,
+  OWNER_EVIDENCE,
+  OWNER_GUARD_KEY,
+  ownerText,
+  possibleOwnersOf,
+  possibleTopicsOf,
+  QUEUE_MARK,
+} from './owners.ts'
+export type { OwnedTopic, OwnerName, TopicRole } from './owners.ts'
+export {
   classOf,
   isOfClass,
   isRootPrototype,

@@ -18,7 +18,7 @@ export async function alterAndPrint(
   written: readonly ConfigChange[],
   options: ConfirmOptions & ForceOptions,
 ): Promise<void> {
-  const { format, dryRun = false } = options
+  const { format, force, dryRun = false } = options
   if (written.length === 0)
     throw new UsageError(`Cannot configure ${targetText(target)}: nothing to change`)
   const changes = written.map(({ name, value }) => ({
@@ -32,13 +32,13 @@ export async function alterAndPrint(
   }
   const losses = await checkAndAsk(
     options,
-    () => alterConfigs(client, target, changes, true),
+    () => alterConfigs(client, target, changes, true, { force }),
     async () => ({
       question: `Configure ${targetText(target)}?`,
       lines: await configLosses(client, target, changes),
     }),
   )
-  const warning = await alterConfigs(client, target, changes, dryRun)
+  const warning = await alterConfigs(client, target, changes, dryRun, { force })
   if (format === 'json') {
     const shown = kind === 'broker' ? changes.map(withoutSecret) : changes
     return printJson({

@@ -5,6 +5,7 @@ import { optionsProblem } from '../base/index.ts'
  * - `INVALID_ARGUMENT`, `TOO_LARGE`, `CLOSED`: the call has changed nothing.
  * - `NOT_ALLOWED`: a login has failed, or an ACL denies the operation.
  * - `UNSUITABLE`: the cluster is unsafe for a queue: its configuration or version could lose jobs.
+ *   `onError` gets it when a topic's retention is changed under an open queue.
  *   Or the call needs the option `keepHistoryMs`, or a job with an id of your own.
  * - `UNAVAILABLE`: the cluster does not respond, or is temporarily unable to serve the request.
  * - `REFUSED`: the cluster has rejected the request for another reason.

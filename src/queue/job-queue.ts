@@ -1,5 +1,6 @@
 /** Implements the public `Queue` interface. `api.ts` documents its members. */
-import { present, randomUuid, Semaphore } from '../base/index.ts'
+import { present, randomUuid, Semaphore, topicsOfQueue } from '../base/index.ts'
+import { RetentionWatch } from '../client/admin/index.ts'
 import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { sleep, unlessAborted, within } from '../io/index.ts'
@@ -90,6 +91,7 @@ export class JobQueue<T> implements Queue<T> {
   readonly #history: JobHistory | null
   readonly #options: JobQueueOptions<T>
   readonly #errors: RepeatedErrors
+  readonly #retentionWatch: RetentionWatch
   readonly #codec: Codec<T>
   readonly #workers: Array<Worker<T>> = []
   readonly #closed = Promise.withResolvers<void>()
@@ -133,6 +135,11 @@ export class JobQueue<T> implements Queue<T> {
       false,
       options.now !== undefined,
     )
+    this.#retentionWatch = new RetentionWatch(store.client, {
+      topics: topicsOfQueue(this.name),
+      inherits: store.limits.inheritsRetention === true,
+      report: (message) => options.report(new QueueError('UNSUITABLE', message)),
+    })
     this.#codec = options.codec ?? (plainJson as Codec<T>)
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
   }
@@ -235,6 +242,9 @@ export class JobQueue<T> implements Queue<T> {
     refuseSurplusOptions(action, 'add(value, options)', surplus)
     if (options !== undefined)
       checkOptions(action, options, ADD_OPTIONS, typeof value === 'string' ? ADD_ADVICE : undefined)
+    // Workers go on, because a job that has run is safe from retention.
+    const { problem } = this.#retentionWatch
+    if (problem !== null) throw new QueueError('UNAVAILABLE', `Cannot ${action}: ${problem}`)
     const delayMs = Math.ceil(options?.delayMs ?? 0)
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
     if (options?.id === undefined && options?.uniqueForMs !== undefined) {

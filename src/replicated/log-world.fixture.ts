@@ -99,7 +99,9 @@ export class LogWorld extends TestWorld {
   }
 
   async configure(topic: string, name: string, value: string): Promise<void> {
-    await alterConfigs(this.client(), { kind: 'topic', name: topic }, [{ name, value }], false)
+    await alterConfigs(this.client(), { kind: 'topic', name: topic }, [{ name, value }], false, {
+      force: true,
+    })
     await this.sleep(500)
   }
 }

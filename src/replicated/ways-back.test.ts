@@ -57,6 +57,7 @@ async function configure(world: RightsWorld, name: string, value: string): Promi
     { kind: 'topic', name: 'log' },
     [{ name, value }],
     false,
+    { force: true },
   )
   await world.sleep(100)
 }

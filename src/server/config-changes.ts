@@ -2,7 +2,8 @@
  * Broker-side handling of AlterConfigs and IncrementalAlterConfigs: validation before the request
  * is forwarded to the controller, and warnings that are added to the response.
  */
-import { definitionOf, errorFields, withChanges } from '../controller/index.ts'
+import { OWNER_GUARD_KEY } from '../base/index.ts'
+import { definitionOf, errorFields, ownerRetentionError, withChanges } from '../controller/index.ts'
 import {
   configResourceTypes,
   conflictingBrokerConfigs,
@@ -43,13 +44,13 @@ export function acceptsWarnings(
   return apiVersion >= flexibleSince && clientId !== SARAMA_CLIENT_ID
 }
 
-/** Rejects resources that name another broker, and forwards the others to the controller. */
+/** Rejects resources that name another broker or would harm an owner, and forwards the others. */
 export async function changeConfigs<R extends Resource>(
   services: NodeServices,
   request: { readonly resources: readonly R[]; readonly validateOnly: boolean },
   change: ConfigChangeOperations<R> & { readonly addsWarnings: boolean },
 ): Promise<Response> {
-  const { forwardable, errorResponses } = splitOffOtherBrokers(request.resources, services.nodeId)
+  const { forwardable, errorResponses } = splitOffRejected(services, request.resources, change)
   const warnings = new Map(
     change.addsWarnings
       ? forwardable.map((resource) => [
@@ -88,7 +89,8 @@ function warningFor<R extends Resource>(
   if ('code' in changes) return null
   // Warn about a deletion only if its key is neither set nor a known config. Such a key is probably
   // a typo, and the key that the user meant to delete stays set.
-  const isMistyped = (key: string): boolean => !current.has(key) && !definitionOf(resourceType, key)
+  const isMistyped = (key: string): boolean =>
+    !current.has(key) && !definitionOf(resourceType, key) && key !== OWNER_GUARD_KEY
   const entriesToCheck = [...changes]
     .filter(([key, text]) => text !== null || isMistyped(key))
     .map(([key, text]) => [key, text ?? ''] as const)
@@ -132,40 +134,46 @@ function conflictingConfigs(
   )
 }
 
-// A change to one broker's configuration must be sent to that broker, because only it knows what it
-// can apply (ConfigAdminManager in Apache Kafka).
-
-interface ResourceError extends Resource {
-  readonly errorCode: number
-  readonly errorMessage: string
+/** Splits resources into those to forward and error responses for those that this broker rejects. */
+function splitOffRejected<R extends Resource>(
+  services: NodeServices,
+  resources: readonly R[],
+  change: ConfigChangeOperations<R>,
+) {
+  const judged = resources.map((resource) => ({
+    resource,
+    error: otherBrokerError(resource, services.nodeId) ?? ownerError(services, resource, change),
+  }))
+  return {
+    forwardable: judged.filter(({ error }) => error === null).map(({ resource }) => resource),
+    errorResponses: judged.flatMap(({ resource: { resourceType, resourceName }, error }) =>
+      error === null ? [] : [{ resourceType, resourceName, ...errorFields(error) }],
+    ),
+  }
 }
 
 /**
- * Splits resources into those to forward and error responses for those that name another broker.
+ * A change to one broker's configuration must be sent to that broker, because only it knows what it
+ * can apply (ConfigAdminManager in Apache Kafka).
  */
-function splitOffOtherBrokers<R extends Resource>(
-  resources: readonly R[],
-  nodeId: number,
-): { readonly forwardable: R[]; readonly errorResponses: ResourceError[] } {
-  const forwardable: R[] = []
-  const errorResponses: ResourceError[] = []
-  for (const resource of resources) {
-    const { resourceType, resourceName } = resource
-    const isForOtherBroker =
-      resourceType === configResourceTypes.BROKER &&
-      resourceName !== '' &&
-      resourceName !== String(nodeId)
-    if (!isForOtherBroker) {
-      forwardable.push(resource)
-      continue
-    }
-    const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`
-    errorResponses.push({
-      resourceType,
-      resourceName,
-      errorCode: errorCodes.INVALID_REQUEST,
-      errorMessage,
-    })
-  }
-  return { forwardable, errorResponses }
+function otherBrokerError({ resourceType, resourceName }: Resource, nodeId: number) {
+  const isForOtherBroker =
+    resourceType === configResourceTypes.BROKER &&
+    resourceName !== '' &&
+    resourceName !== String(nodeId)
+  if (!isForOtherBroker) return null
+  const message = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`
+  return { code: errorCodes.INVALID_REQUEST, message }
+}
+
+function ownerError<R extends Resource>(
+  services: NodeServices,
+  resource: R,
+  change: ConfigChangeOperations<R>,
+) {
+  const { resourceType: type, resourceName: name } = resource
+  const image = services.image()
+  const changes = change.changesOf(resource, image.configs.of(type, name))
+  if ('code' in changes) return null
+  return ownerRetentionError(image, { type, name }, changes, services.brokerSettings())
 }

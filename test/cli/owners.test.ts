@@ -55,6 +55,8 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'topic add-partitions @ --by 1 --force': HARMLESS,
   'topic alter @ -s retention.ms=1h': refusedFor(NEEDED),
   'topic alter @ -s retention.ms=-1 -s segment.bytes=32MiB': HARMLESS,
+  'config set topic @ retention.bytes=1TiB --force': HARMLESS,
+  'config set topic @ retention.bytes=-1': HARMLESS,
   'config set topic @ cleanup.policy=compact': refusedFor(NEEDED),
   'config set topic @ flush.before.ack=false': refusedFor(NEEDED),
   'config set topic @ max.message.bytes=500000': refusedFor(
@@ -102,7 +104,7 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
 
 /**
  * These change no topic's records, partitions or settings, and no group. Some move whole replicas.
- * `kafka-script` behaves as Kafka's scripts do, which know no owners.
+ * `kafka-script` behaves as Kafka's scripts do, which leave the owners to the broker.
  */
 const OTHER_COMMANDS = {
   '': 'doctor dump format kafka-script secure start test-cluster',
@@ -277,6 +279,7 @@ test('no command or console action breaks a log or a queue', { tags: 'ci' }, asy
   }
   await expectOwnersIntact(brokers)
 
+  await call('configure', { topics: ['shop'], key: 'retention.ms', value: '9d', force: true })
   await call('cancelAllJobs', { queue: 'mails' })
   await call('deleteGroup', { group: 'mails.delayed', force: true })
   await ok('topic delete dlq.mails --force')

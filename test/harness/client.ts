@@ -133,7 +133,9 @@ export class TestClient extends ClusterClient {
   }
 
   async alterTopic(topic: string, name: string, value: string): Promise<void> {
-    await alterConfigs(this, { kind: 'topic', name: topic }, [{ name, value }], false)
+    await alterConfigs(this, { kind: 'topic', name: topic }, [{ name, value }], false, {
+      force: true,
+    })
   }
 
   async state(name: string): Promise<PartitionState> {

@@ -188,7 +188,7 @@ describe('who changed what', () => {
           'changed the settings of group "g\\n1": share.auto.offset.reset=earliest',
           'changed the settings of all brokers: my.token=[hidden], log.retention.ms=7',
           `changed the settings of broker "${id}": listener.name.other.ssl.key.password=[hidden]`,
-          'replaced the settings of topic "a": none is left',
+          'replaced the settings of topic "a": none is left. That dropped retention.ms=5',
           'created the ACL ALLOW User:bob from * to READ TOPIC a (LITERAL)',
           'deleted the ACL ALLOW User:bob from * to READ TOPIC a (LITERAL)',
           'set the SCRAM-SHA-256 password of user "eve"',

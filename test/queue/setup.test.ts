@@ -194,7 +194,7 @@ describe('a queue does not open', () => {
         ['group', 'q', 'share.delivery.count.limit', '4', '10'],
       ] as const) {
         const set = async (value: string): Promise<void> => {
-          await alterConfigs(client, { kind, name }, [{ name: key, value }], false)
+          await alterConfigs(client, { kind, name }, [{ name: key, value }], false, { force: true })
           await world.sleep(1_000)
         }
         await set(wrong)

@@ -172,7 +172,8 @@ describe.concurrent('trap', { tags: 'ci' }, () => {
           message: expect.stringContaining(naming) as unknown,
         }),
       )
-    await scene.open()
+    // On Apache Kafka, an open queue would restore the settings.
+    await (await scene.open()).close()
     for (const topic of [name, `${name}.delayed`, `dlq.${name}`]) {
       await client.alterTopic(topic, 'retention.ms', '604800000')
       await whenRefused(`topic '${topic}' has retention.ms=604800000`)

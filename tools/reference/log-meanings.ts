@@ -604,7 +604,10 @@ export const FAMILIES: Readonly<Record<string, Family<string>>> = {
   } satisfies Family<BrokerChange>,
   'change.*': {
     topic: [['info'], `A topic was created, deleted, grown or reassigned. ${WHO_CHANGED}`],
-    config: [['info'], 'Settings of a topic, a group or a broker were changed.'],
+    config: [
+      ['info'],
+      'Settings of a topic, a group or a broker were changed. After AlterConfigs, it also names those that were dropped.',
+    ],
     acl: [['info'], 'An ACL was created or deleted.'],
     user: [['info'], "A user's SCRAM password was set or deleted."],
     quota: [['info'], 'The quotas of a user, a client id or an address were changed.'],

@@ -1,5 +1,5 @@
 /** Reading and changing the configuration of topics, groups and brokers, and the log levels of nodes. */
-import { slices } from '../../base/index.ts'
+import { OWNER_GUARD_KEY, slices } from '../../base/index.ts'
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -203,6 +203,11 @@ export interface TargetChanges {
   readonly changes: readonly ConfigChange[]
 }
 
+interface AlterOptions {
+  /** Even if retention or compaction can then delete the records of a log or a queue. */
+  readonly force?: boolean | undefined
+}
+
 const SET = 0
 const DELETE = 1
 
@@ -215,24 +220,31 @@ export async function alterConfigs(
   target: ConfigTarget,
   changes: readonly ConfigChange[],
   validateOnly: boolean,
+  options: AlterOptions = {},
 ): Promise<string | null> {
   const node = await (ownerOf(client, target) ?? client.controller())
-  return alterAt(node, [{ target, changes }], validateOnly)
+  return alterAt(node, [{ target, changes }], validateOnly, options)
 }
 
 /** As {@link alterConfigs}, for several topics. Throws KafkaError for the first that fails. */
 export async function alterTopicConfigs(
   client: ClusterClient,
   changes: readonly TargetChanges[],
+  options: AlterOptions = {},
 ): Promise<string | null> {
-  return changes.length === 0 ? null : alterAt(await client.controller(), changes, false)
+  return changes.length === 0 ? null : alterAt(await client.controller(), changes, false, options)
 }
 
 async function alterAt(
   node: NodeConnection,
   altered: readonly TargetChanges[],
   validateOnly: boolean,
+  { force }: AlterOptions,
 ): Promise<string | null> {
+  const overrideFor = ({ kind }: ConfigTarget): ConfigChange[] =>
+    force && node.isHighwater && (kind === 'topic' || kind === 'broker')
+      ? [{ name: OWNER_GUARD_KEY, value: null }]
+      : []
   const { responses } = await node.send(
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
@@ -240,7 +252,7 @@ async function alterAt(
       resources: altered.map(({ target, changes }) => ({
         resourceType: resourceTypes[target.kind],
         resourceName: target.name,
-        configs: changes.map(({ name, value }) => ({
+        configs: [...changes, ...overrideFor(target)].map(({ name, value }) => ({
           name,
           configOperation: value === null ? DELETE : SET,
           value,

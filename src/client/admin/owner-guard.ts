@@ -1,8 +1,10 @@
 /** Refuses the changes to a topic or a group that would break the log or queue which owns it. */
+import { ownerText, possibleTopicsOf } from '../../base/index.ts'
+import type { TopicRole } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { ConfigChange } from './configs.ts'
-import { ownerOfGroup, ownerOfTopic, ownerText, possibleTopicsOf } from './owners.ts'
-import type { Owner, TopicRole } from './owners.ts'
+import { ownerOfGroup, ownerOfTopic } from './owners.ts'
+import type { Owner } from './owners.ts'
 
 interface Configure {
   readonly action: 'configure'

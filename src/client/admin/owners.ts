@@ -5,7 +5,15 @@
  * The evidence is one topic, which every version creates first and deletes last: `NAME.meta` of a
  * log, and `NAME.delayed` of a queue. Its partitions and settings count, and a log's header.
  */
-import { DELAYED_SUFFIX, queueTopicsByRole, sortedByText } from '../../base/index.ts'
+import {
+  evidenceTopicOf,
+  OWNER_EVIDENCE,
+  possibleOwnersOf,
+  possibleTopicsOf,
+  QUEUE_MARK,
+  sortedByText,
+} from '../../base/index.ts'
+import type { OwnedTopic, OwnerName } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { batchesOf, fetchOnce } from '../consumer/fetch.ts'
@@ -14,26 +22,6 @@ import { describeTopicConfigs } from './configs.ts'
 import type { ConfigValue } from './configs.ts'
 import { findGroup } from './group-description.ts'
 import { visibleTopics } from './nearest.ts'
-
-/** `*` stands for the owner's name. */
-const TOPIC_NAMES = {
-  queue: queueTopicsByRole('*'),
-  log: { records: '*', meta: '*.meta' },
-} as const
-
-export type TopicRole = keyof typeof TOPIC_NAMES.queue | keyof typeof TOPIC_NAMES.log
-
-export interface OwnerName {
-  readonly kind: keyof typeof TOPIC_NAMES
-  readonly name: string
-}
-
-interface OwnedTopic {
-  readonly topic: string
-  readonly role: TopicRole
-  /** A queue creates it at its first use. */
-  readonly isOptional: boolean
-}
 
 export interface Owner extends OwnerName {
   /** Those that exist, and that the user may describe. */
@@ -44,51 +32,10 @@ export interface Owner extends OwnerName {
   readonly isProven: boolean
 }
 
-const OPTIONAL_ROLES: readonly string[] = ['state', 'state-meta', 'history']
-const MIB = 1024 * 1024
-const INT64_MAX = '9223372036854775807'
-
-/** Every version has created that topic with these partitions and settings. */
-const EVIDENCE = {
-  queue: {
-    suffix: DELAYED_SUFFIX,
-    partitionCount: 20,
-    settings: { 'retention.ms': '-1', 'segment.bytes': String(16 * MIB) },
-  },
-  log: {
-    suffix: '.meta',
-    partitionCount: 4,
-    settings: {
-      'retention.ms': '-1',
-      'segment.bytes': String(64 * MIB),
-      'max.message.bytes': String(MIB),
-      'message.timestamp.after.max.ms': INT64_MAX,
-    },
-  },
-} as const
-
-/** Marks `NAME.delayed` as a queue's. A topic has no labels, so this is Kafka's default and 2 ms. */
-export const QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
-
 const KEYS = [
-  ...Object.keys({ ...EVIDENCE.queue.settings, ...EVIDENCE.log.settings }),
+  ...Object.keys({ ...OWNER_EVIDENCE.queue.settings, ...OWNER_EVIDENCE.log.settings }),
   QUEUE_MARK.name,
 ]
-/** A queue comes first, because it also owns the log of its shared state. */
-const KINDS = ['queue', 'log'] as const
-
-/** All topics that an owner of this name can have. The first has the owner's name. */
-export function possibleTopicsOf({ kind, name }: OwnerName): OwnedTopic[] {
-  return Object.entries(TOPIC_NAMES[kind]).map(([role, pattern]) => ({
-    topic: pattern.replace('*', () => name),
-    role: role as TopicRole,
-    isOptional: OPTIONAL_ROLES.includes(role),
-  }))
-}
-
-export function ownerText({ kind, name }: OwnerName): string {
-  return `${kind === 'log' ? 'replicated log' : 'job queue'} '${name}'`
-}
 
 /**
  * The logs and queues that the user may see, sorted by name. Throws the client's errors.
@@ -101,7 +48,7 @@ export async function listOwners(
 ): Promise<Owner[]> {
   const visible = new Set(topics ?? (await visibleTopics(client)))
   const candidates = [...visible].flatMap((topic) =>
-    candidatesFor(topic).filter((it) => evidenceTopicOf(it) === topic),
+    possibleOwnersOf(topic).filter((it) => evidenceTopicOf(it) === topic),
   )
   const owners = await findOwners(client, candidates, (topic) => visible.has(topic))
   const ofQueues = new Set(
@@ -113,12 +60,12 @@ export async function listOwners(
 
 /** The topic itself need not exist. Null too if ACLs hide the evidence. Throws the client's errors. */
 export async function ownerOfTopic(client: ClusterClient, topic: string): Promise<Owner | null> {
-  return (await findOwners(client, candidatesFor(topic)))[0] ?? null
+  return (await findOwners(client, possibleOwnersOf(topic)))[0] ?? null
 }
 
 /** As {@link ownerOfTopic}. A queue's two groups have the names of the topics that they read. */
 export async function ownerOfGroup(client: ClusterClient, group: string): Promise<Owner | null> {
-  const candidates = candidatesFor(group).filter(
+  const candidates = possibleOwnersOf(group).filter(
     (it) => it.kind === 'queue' && [it.name, evidenceTopicOf(it)].includes(group),
   )
   const [owner] = await findOwners(client, candidates)
@@ -127,21 +74,6 @@ export async function ownerOfGroup(client: ClusterClient, group: string): Promis
   // A group of another kind is in the queue's way, and no part of it.
   const kinds = group === owner.name ? ['share'] : ['consumer', 'classic']
   return found === null || kinds.includes(found.kind) ? owner : null
-}
-
-function candidatesFor(topic: string): OwnerName[] {
-  if (!/^[\w.-]{1,249}$/.test(topic)) return []
-  return KINDS.flatMap((kind) =>
-    Object.values(TOPIC_NAMES[kind]).flatMap((pattern) => {
-      const [prefix = '', suffix = ''] = pattern.split('*')
-      const name = topic.slice(prefix.length, topic.length - suffix.length)
-      return name !== '' && prefix + name + suffix === topic ? [{ kind, name }] : []
-    }),
-  )
-}
-
-function evidenceTopicOf({ kind, name }: OwnerName): string {
-  return name + EVIDENCE[kind].suffix
 }
 
 /** The candidates that the evidence bears out. An ordinary topic costs one small request. */
@@ -153,7 +85,7 @@ async function findOwners(
   const evidence = await existingAmong(client, candidates.map(evidenceTopicOf))
   const likely = candidates.flatMap((it) => {
     const metadata = evidence.get(evidenceTopicOf(it))
-    const fits = metadata && metadata.partitions.length >= EVIDENCE[it.kind].partitionCount
+    const fits = metadata && metadata.partitions.length >= OWNER_EVIDENCE[it.kind].partitionCount
     return fits ? [{ ...it, metadata }] : []
   })
   const asked = isListed ? [] : likely.flatMap(possibleTopicsOf).map(({ topic }) => topic)
@@ -169,7 +101,7 @@ async function findOwners(
     // An operator may have changed the settings, or created the topics for the program.
     if (it.kind === 'log' && verdict !== true)
       verdict = (await nullOnError(hasHeader(client, metadata), () => {})) ?? verdict
-    const isExact = isWhole && metadata.partitions.length === EVIDENCE[it.kind].partitionCount
+    const isExact = isWhole && metadata.partitions.length === OWNER_EVIDENCE[it.kind].partitionCount
     if (verdict ?? isExact) owners.push({ ...it, topics, isWhole, isProven: verdict !== null })
   }
   return owners
@@ -194,7 +126,9 @@ function hasSettings(
     configs.some((it) => it.name === name && it.value === value)
   // A cluster's policy may have refused the small segments.
   if (kind === 'queue' && has(QUEUE_MARK.name, QUEUE_MARK.value)) return true
-  const matches = Object.entries(EVIDENCE[kind].settings).map(([name, value]) => has(name, value))
+  const matches = Object.entries(OWNER_EVIDENCE[kind].settings).map(([name, value]) =>
+    has(name, value),
+  )
   // Three of a queue's names prove much already, so an operator may have changed one setting.
   return topicCount >= 3 ? matches.some(Boolean) : matches.every(Boolean)
 }

@@ -32,7 +32,7 @@ export const configure: Endpoint<Changes['configure']> = {
         context.client,
         topics.map((topic) => ({ action: 'configure', topic, changes: [change] })),
       )
-    const { refused, warning } = await configureTopics(context.client, topics, change)
+    const { refused, warning } = await configureTopics(context.client, topics, change, force)
     context.cluster.topics.forget()
     const changed = topics.filter((topic) => !refused.has(topic))
     const done = `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${namesOf(changed)}`
@@ -73,11 +73,13 @@ async function configureTopics(
   client: ClusterClient,
   topics: readonly string[],
   change: ConfigChange,
+  force: boolean | undefined,
 ): Promise<{ refused: Map<string, string>; warning: string | null }> {
   const alter = (names: readonly string[]): Promise<string | null> =>
     alterTopicConfigs(
       client,
       names.map((name) => ({ target: { kind: 'topic', name }, changes: [change] })),
+      { force },
     )
   const refused = new Map<string, string>()
   try {

@@ -2,7 +2,7 @@
  * AlterConfigs and IncrementalAlterConfigs for topics, brokers and groups
  * (ConfigurationControlManager in Apache Kafka). Each resource succeeds or fails on its own.
  */
-import { INT16_MAX } from '../../base/index.ts'
+import { INT16_MAX, OWNER_GUARD_KEY } from '../../base/index.ts'
 import {
   ADDING_REPLICAS_KEY,
   checkDynamicBrokerConfigs,
@@ -29,6 +29,7 @@ import { ELR_FEATURE, MIN_IN_SYNC_REPLICAS } from './activation.ts'
 import { clearEligible } from '../partitions/partition-change.ts'
 import { definitionOf, editConfigs, withChanges } from './config-edits.ts'
 import type { ConfigChanges } from './config-edits.ts'
+import { ownerRetentionError } from './owner-retention.ts'
 import { errorFields, noError, splitRepeated } from '../decision.ts'
 import type {
   ApiError,
@@ -145,7 +146,8 @@ function alter<R extends NamedResource>(
     const error =
       'code' in changes
         ? changes
-        : changesError(image, { type, name }, current, changes, context, route)
+        : (changesError(image, { type, name }, current, changes, context, route) ??
+          ownerRetentionError(image, { type, name }, changes, context.broker))
     responses.push(answer(resource, error))
     if (error === null && !('code' in changes)) {
       records.push(...changeRecords(image, { type, name }, current, changes))
@@ -301,7 +303,7 @@ export function* changeRecords(
   const isBroker = type === configResourceTypes.BROKER
   for (const [key, value] of changes) {
     const isSame = value === (current.get(key) ?? null)
-    if (isSame && !isBroker) continue
+    if (isSame && (!isBroker || key === OWNER_GUARD_KEY)) continue
     yield metadataRecord('config', { resourceType: type, resourceName: name, name: key, value })
     if (key === MIN_IN_SYNC_REPLICAS && !isSame && hasElr(image)) {
       yield* clearEligible(image, isBroker ? '' : name)

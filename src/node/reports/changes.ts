@@ -5,7 +5,7 @@
  * asked, and the controller may be Apache Kafka's.
  */
 import { partitionName, someOf } from '../../base/index.ts'
-import { controllerRequests, definitionOf } from '../../controller/index.ts'
+import { controllerRequests, definitionOf, replaceConfigs } from '../../controller/index.ts'
 import type { ControllerRequest } from '../../controller/index.ts'
 import { configResourceTypes, mayBeSecret, quotaEntityKey } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
@@ -86,10 +86,14 @@ const DESCRIBERS = new Map([
       },
     ),
   ),
-  describing(controllerRequests.alterConfigs, ({ resources }, { responses }) =>
-    answered(resources, responses, configKeyOf).map(([resource, errorCode]) =>
-      ofSettings('replaced', resource, errorCode),
-    ),
+  describing(controllerRequests.alterConfigs, ({ resources }, { responses }, before) =>
+    answered(resources, responses, configKeyOf).map(([resource, errorCode]) => {
+      const change = ofSettings('replaced', resource, errorCode)
+      const dropped = droppedSettings(resource, before).join(', ')
+      return dropped === ''
+        ? change
+        : { ...change, text: `${change.text}. That dropped ${dropped}` }
+    }),
   ),
   describing(controllerRequests.incrementalAlterConfigs, ({ resources }, { responses }) =>
     answered(resources, responses, configKeyOf)
@@ -210,6 +214,19 @@ function ofSettings(
   if (configs.length > edits.length) edits.push(`and ${configs.length - edits.length} more`)
   const text = `${verb} the settings of ${owner}: ${edits.join(', ') || 'none is left'}`
   return { kind: 'config', action: 'alter', resourceType, resource, text, errorCode }
+}
+
+/** The settings that AlterConfigs removes because the request does not name them, with their values. */
+function droppedSettings(
+  { resourceType, resourceName, configs }: ConfigResource & { readonly configs: readonly Edit[] },
+  before: MetadataImage,
+): string[] {
+  const current = before.configs.of(resourceType, resourceName)
+  const changes = replaceConfigs(resourceType, current, configs)
+  if ('code' in changes) return []
+  return [...current]
+    .filter(([name]) => changes.get(name) === null)
+    .map(([name, value]) => editText(resourceType, { name, value }))
 }
 
 /** By the operation's code in IncrementalAlterConfigs: set, delete, append, subtract. */

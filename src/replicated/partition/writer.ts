@@ -41,6 +41,8 @@ interface Commit {
 
 export class Writer {
   readonly sender: Sender
+  /** While it has a problem, retention may delete what is stored, so nothing more is sent. */
+  retentionWatch: { readonly problem: string | null } | null = null
   readonly #partition: Partition
   readonly #codec: Codec
   readonly #bytesMax: number
@@ -156,9 +158,10 @@ export class Writer {
     const nowMs = client.nowMs()
     const commits: Commit[] = []
     let roomBytes = Math.min(SHARED_BYTES_MAX, this.#bytesMax / 2)
+    const problem = this.retentionWatch?.problem ?? null
     for (const commit of this.#queue) {
-      if (commit.deadlineMs <= nowMs) {
-        const message = `Cannot commit to '${topic.name}': earlier commits have taken all of ${timeoutMs} ms`
+      if (problem !== null || commit.deadlineMs <= nowMs) {
+        const message = `Cannot commit to '${topic.name}': ${problem ?? `earlier commits have taken all of ${timeoutMs} ms`}`
         commit.settle(new LogError('UNAVAILABLE', message))
         continue
       }

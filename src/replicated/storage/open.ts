@@ -1,4 +1,5 @@
 /** Opens what a log has in the cluster. */
+import { RetentionWatch } from '../../client/admin/index.ts'
 import { askAhead, CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { inMicrotask } from '../../io/index.ts'
@@ -163,6 +164,7 @@ async function open(
   await (isExclusive ? fenceOthers() : sync(records))
   if (unflushed !== null) report({ level: 'warn', event: 'log.not.flushed', message: unflushed })
   await (readersOpened ?? openReaders())
+  if (!readOnly) writer.retentionWatch = watchRetention(client, topics, report)
   const commitRight = new CommitRight(records)
   const fingerprints = new Fingerprints(manifests, commitRight)
   return {
@@ -180,6 +182,23 @@ async function open(
     report,
     fenceOthers,
   }
+}
+
+function watchRetention(
+  client: ClusterClient,
+  { records, meta }: Topics,
+  report: LogStorage['report'],
+): RetentionWatch {
+  return new RetentionWatch(client, {
+    topics: [records.name, meta.name],
+    inherits: records.inheritsRetention || meta.inheritsRetention,
+    report: (message, isRestored) =>
+      report(
+        isRestored
+          ? { level: 'warn', event: 'log.retention.restored', message }
+          : { level: 'error', event: 'log.retention.unsafe', message },
+      ),
+  })
 }
 
 /** Sends the requests that need not wait for the header. They write nothing, and do not reject. */

@@ -7,6 +7,7 @@ import {
   createTopicWithOthers,
   describeTopicConfigs,
   fitToPolicy,
+  inheritsRetention,
   isRefusedSetting,
   LOG_SETTINGS,
   turnOnFlushing,
@@ -35,6 +36,7 @@ const FLUSH_ON_APACHE = { key: 'flush.messages', value: '1' }
 interface CheckedTopic extends Topic {
   /** False only on Apache Kafka, where a policy or an administrator has left the setting out. */
   readonly flushes: boolean
+  readonly inheritsRetention: boolean
 }
 
 export interface Topics {
@@ -235,7 +237,14 @@ async function checkTopic(
   const batchBytesMax = Number(valueOf('max.message.bytes'))
   const flushes =
     valueOf(FLUSH.key) !== undefined || valueOf(FLUSH_ON_APACHE.key) === FLUSH_ON_APACHE.value
-  return { name, metadata, minInsyncReplicas, batchBytesMax, flushes }
+  return {
+    name,
+    metadata,
+    minInsyncReplicas,
+    batchBytesMax,
+    flushes,
+    inheritsRetention: inheritsRetention(configs),
+  }
 }
 
 /** What any leader of the topic demands. Highwater's default may be 2, but Apache Kafka's is 1. */
