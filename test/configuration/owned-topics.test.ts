@@ -158,14 +158,13 @@ describe('a broker', () => {
     'and its controller each reject alone, because the other may be Apache Kafka',
     inWorld(async (world) => {
       await createOwners(world)
-      const { decide } = controllerRequests.alterConfigs
       const spy = vi.spyOn(controllerRequests.alterConfigs, 'decide')
       expect(await replace(world, 'log', {})).toBe(REFUSED)
       expect(spy.mock.calls.flatMap(([, request]) => request.resources)).toEqual([])
 
       await replace(world, 'log', KEPT)
       const [image, , context, info] = spy.mock.lastCall ?? expect.unreachable()
-      const { records, response } = decide(image, replacement('log', {}), context, info)
+      const { records, response } = spy(image, replacement('log', {}), context, info)
       expect([records, errorName(response.responses[0]?.errorCode ?? -1)]).toEqual([[], REFUSED])
     }),
   )

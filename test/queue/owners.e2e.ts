@@ -1,7 +1,10 @@
 /** With `TEST_BROKER=apache`, this shows that the evidence for an owner holds on Apache Kafka. */
-import { expect, test } from 'vitest'
-import { listOwners } from '../../src/client/admin/index.ts'
+import kafkajs from 'kafkajs'
+import { expect, test, vi } from 'vitest'
+import { describeTopicConfigs, listOwners } from '../../src/client/admin/index.ts'
+import { openLog } from '../../src/replicated/package/index.ts'
 import { expectOwnersIntact, fillOwners } from '../cli/owners.fixture.ts'
+import { testsApache } from '../harness/broker.ts'
 import { callHere } from '../harness/cli.ts'
 import { Scene } from './scene.fixture.ts'
 
@@ -26,5 +29,35 @@ test(
     ])
       expect((await hw(line)).stderr).toContain('it belongs to')
     await expectOwnersIntact(broker.bootstrap)
+  },
+)
+
+test(
+  "KafkaJS's AlterConfigs is rejected, or on Apache Kafka undone by the running programs",
+  { tags: 'long' },
+  async (context) => {
+    const scene = await Scene.withOwnBroker(context)
+    const brokers = scene.broker.bootstrap
+    await scene.open()
+    await using log = await openLog('shop', { brokers, onEvent: () => {} })
+    const topics = [log.name, scene.name]
+    const admin = new kafkajs.Kafka({ brokers: [brokers], logLevel: 0 }).admin()
+    context.onTestFinished(() => admin.disconnect())
+    await admin.connect()
+    for (const name of topics) {
+      const configEntries = [{ name: 'max.message.bytes', value: '9000000' }]
+      const resources = [{ type: kafkajs.ConfigResourceTypes.TOPIC, name, configEntries }]
+      const type = await admin.alterConfigs({ validateOnly: false, resources }).then(
+        () => 'accepted',
+        (error: { type: string }) => error.type,
+      )
+      expect(type).toBe(testsApache ? 'accepted' : 'POLICY_VIOLATION')
+    }
+    const expectKept = async (): Promise<void> => {
+      expect(scene.errors.map(({ code }) => code)).toEqual(testsApache ? ['UNSUITABLE'] : [])
+      const configs = await describeTopicConfigs(scene.client, topics, ['retention.ms'])
+      expect([...configs.values()].flat().map(({ value }) => value)).toEqual(['-1', '-1'])
+    }
+    await vi.waitFor(expectKept, { timeout: 120_000, interval: 500 })
   },
 )

@@ -222,7 +222,7 @@ function droppedSettings(
   before: MetadataImage,
 ): string[] {
   const current = before.configs.of(resourceType, resourceName)
-  const changes = replaceConfigs(resourceType, current, configs)
+  const changes = replaceConfigs(resourceType, current, [...configs])
   if ('code' in changes) return []
   return [...current]
     .filter(([name]) => changes.get(name) === null)
