@@ -41,7 +41,10 @@ test(
     await scene.open()
     await using log = await openLog('shop', { brokers, onEvent: () => {} })
     const topics = [log.name, scene.name]
-    const admin = new kafkajs.Kafka({ brokers: [brokers], logLevel: 0 }).admin()
+    const admin = new kafkajs.Kafka({
+      brokers: [brokers],
+      logLevel: kafkajs.logLevel.NOTHING,
+    }).admin()
     context.onTestFinished(() => admin.disconnect())
     await admin.connect()
     for (const name of topics) {
