@@ -7,7 +7,7 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { INT32_MIN, ZERO_UUID } from '../../src/base/index.ts'
 import * as admin from '../../src/client/admin/index.ts'
 import { nodeIo } from '../../src/io/index.ts'
@@ -49,7 +49,9 @@ import {
 import { buildBatch } from '../../src/records/index.ts'
 import type { BatchOptions } from '../../src/records/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
+import { TestClient } from '../harness/client.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
+import { ManualProducer } from '../harness/transactions.ts'
 
 /** Each node has its own metrics. */
 const quietIo = () => nodeIo({ telemetry: { level: 'error' } })
@@ -205,6 +207,37 @@ describe('Produce', () => {
     }
     const { OUT_OF_ORDER_SEQUENCE_NUMBER: outOfOrder } = errorCodes
     expect(errors).toEqual([0, outOfOrder, outOfOrder, outOfOrder, 0])
+  })
+
+  test("an error of a partition's leader carries the log start offset, without which Java's producer retries UNKNOWN_PRODUCER_ID until its timeout", async () => {
+    const name = 'log-start'
+    await createTopic(name)
+    const cluster = new TestClient(`127.0.0.1:${node.kafka[0]?.port}`)
+    onTestFinished(() => cluster.close())
+    const producer = await ManualProducer.start(cluster, name, name)
+    await producer.send('a', 'b')
+    await producer.end('commit')
+    const topics = [{ name, partitions: [{ partitionIndex: 0, offset: 1 }] }]
+    await client.send(DeleteRecordsRequest, DeleteRecordsResponse, { topics, timeoutMs: WAIT_MS })
+
+    const { transactionalId, ...identity } = producer.identity
+    const idempotent = (producerEpoch: number, baseSequence: number) => ({
+      records: batchOf(['a'], { producerId: 11_000_000, producerEpoch, baseSequence }),
+    })
+    const reused = batchOf(['a', 'b'], { ...identity, baseSequence: 0, transactional: true })
+    const corrupt = batchOf(['a']).fill(0xff, 17, 21)
+    const batches: Array<[keyof typeof errorCodes, Produced]> = [
+      ['UNKNOWN_PRODUCER_ID', { records: reused, transactionalId }],
+      ['NONE', idempotent(1, 0)],
+      ['OUT_OF_ORDER_SEQUENCE_NUMBER', idempotent(1, 5)],
+      ['INVALID_PRODUCER_EPOCH', idempotent(0, 1)],
+      ['CORRUPT_MESSAGE', { records: corrupt }],
+      ['MESSAGE_TOO_LARGE', { records: batchOf(['a'.repeat(2_000_000)]) }],
+    ]
+    for (const [error, batch] of batches) {
+      const expected = { errorCode: errorCodes[error], logStartOffset: 1 }
+      expect.soft(await produce(name, batch), error).toMatchObject(expected)
+    }
   })
 
   test('a topic id of zero names no topic', async () => {

@@ -401,6 +401,10 @@ class ProduceCall {
       : BYTES_PER_LOOK
     if (result.errorCode !== 0) this.#rememberRejectedBatch(topic, data, result.errorCode)
     if (typeof partitionOrError !== 'number') {
+      // Errors need it too: after UNKNOWN_PRODUCER_ID with -1, Java's producer retries until its
+      // timeout instead of aborting.
+      const { log } = partitionOrError
+      if (log.isUsable) result.logStartOffset = log.logStart
       partitionOrError.traffic.produces += 1
       if (result.errorCode !== 0 && !EXPECTED_ERRORS.has(result.errorCode))
         partitionOrError.traffic.failedProduces += 1
@@ -460,7 +464,6 @@ class ProduceCall {
       acks,
     )
     if (!appended.ok) return this.#setError(result, appended.errorCode, appended.message)
-    result.logStartOffset = partitionOrError.log.logStart
     result.baseOffset = appended.baseOffset
     result.logAppendTimeMs = appended.logAppendTimeMs
     if (appended.needsConfirmedLeadership === true)
