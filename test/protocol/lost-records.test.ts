@@ -72,7 +72,7 @@ async function committed(queue: Queue, groupId: string, who: 'consumer' | 'tool'
   const { groups } = await queue.send(1, (to) =>
     to.send(kafka.OffsetFetchRequest, kafka.OffsetFetchResponse, request, { version: 9 }),
   )
-  const found = groups[0]?.topics[0]?.partitions[0]
+  const found = groups[0]?.errorCode === 0 ? groups[0].topics[0]?.partitions[0] : undefined
   return found ? `${found.committedOffset}/${found.committedLeaderEpoch}` : groups[0]?.errorCode
 }
 

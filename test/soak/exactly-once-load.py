@@ -135,7 +135,7 @@ class Worker(Task):
         try:
             if self.producer is None:
                 self.start_producer()
-            messages = [one for one in self.consumer.consume(1000, TRANSACTION_S) if not one.error()]
+            messages = self.consume()
             for message in messages:
                 self.read_ends[message.partition()] = message.offset() + 1
             if self.must_rewind:
@@ -145,6 +145,13 @@ class Worker(Task):
         except KafkaException as error:
             log(f"{self.name}: {error}")
             self.must_rewind = True
+
+    def consume(self):
+        """librdkafka hands out errors among the records. One of them may explain a later stall."""
+        messages = self.consumer.consume(1000, TRANSACTION_S)
+        for error in filter(None, (one.error() for one in messages)):
+            log(f"{self.name}: {error}")
+        return [one for one in messages if not one.error()]
 
     def report(self):
         """Logs where a worker that no longer commits is waiting."""

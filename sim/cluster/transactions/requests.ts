@@ -122,7 +122,7 @@ export async function stableOffset(
       topics: [{ name: of.topic, partitionIndexes: [of.partition] }],
       requireStable: true,
     },
-    pick: ({ topics }) => topics[0]?.partitions[0],
+    pick: (answer) => (answer.errorCode === 0 ? answer.topics[0]?.partitions[0] : undefined),
   })
   expectOneOf('OffsetFetch', errorCode, kafka.errorCodes.UNSTABLE_OFFSET_COMMIT)
   return errorCode === 0 ? committedOffset : 'unstable'

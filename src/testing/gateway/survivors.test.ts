@@ -54,13 +54,14 @@ test("a member's commit of an old position does not reach the broker", () => {
 test('a member starts at 0 only where it has read before and has not committed since', () => {
   const survivors = resetting('old')
   survivors.answerTo(request('ConsumerGroupHeartbeat', { memberId: 'ann' }), connection)
-  const told = (partitionIndex: number, committedOffset: number): number => {
-    const answer = { partitionIndex, committedOffset }
+  const told = (partitionIndex: number, committedOffset: number, errorCode = 0): number => {
+    const answer = { partitionIndex, committedOffset, errorCode }
     const groups = [{ topics: [{ topicId: 'new', partitions: [answer] }] }]
     survivors.amend(request('OffsetFetch'), connection, { topics: [], groups })
     return answer.committedOffset
   }
   expect([told(0, -1), told(0, 2), told(1, -1)]).toEqual([0, 2, -1])
+  expect(told(0, -1000, errorCodes.UNSTABLE_OFFSET_COMMIT)).toBe(-1000)
 })
 
 test('a leader epoch that has gone back is hidden', () => {

@@ -179,8 +179,10 @@ export class Survivors {
     const topics = [...response.topics, ...response.groups.flatMap((group) => group.topics)]
     const unset = topics.flatMap((topic) =>
       topic.partitions.filter(
-        ({ partitionIndex, committedOffset }) =>
-          committedOffset < 0 && read.has(partitionName(this.#nameOf(topic), partitionIndex)),
+        ({ partitionIndex, committedOffset, errorCode }) =>
+          errorCode === 0 &&
+          committedOffset < 0 &&
+          read.has(partitionName(this.#nameOf(topic), partitionIndex)),
       ),
     )
     for (const partition of unset) partition.committedOffset = 0

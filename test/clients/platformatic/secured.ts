@@ -23,7 +23,12 @@ export function securedPlatformatic(): SecuredClient {
         async () => consumer.close(true),
       )
       const inbox = new Inbox()
-      const stream = await consumer.consume({ topics: [topic], mode: 'earliest', maxWaitTime: 500 })
+      const stream = await consumer.consume({
+        topics: [topic],
+        mode: 'committed',
+        fallbackMode: 'earliest',
+        maxWaitTime: 500,
+      })
       stream.on('data', ({ value }) => inbox.values.push(String(value)))
       stream.on('error', (error) => inbox.errors.push(error))
       return async (text) => {

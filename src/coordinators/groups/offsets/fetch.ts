@@ -19,10 +19,18 @@ import type { StoredOffset } from './stored.ts'
 
 /** From this version on, the response has a top-level error code. */
 const TOP_ERROR_SINCE = 2
+/** From this version on, clients know UNSTABLE_OFFSET_COMMIT (KIP-447). */
+const UNSTABLE_SINCE = 7
 /** From this version on a request may ask for several groups. */
 const GROUPS_SINCE = 8
 /** From this version on topics are named by id (KIP-848). */
 const TOPIC_IDS_SINCE = 10
+/**
+ * librdkafka's "ask for the committed offset". It keeps the offset that comes with
+ * UNSTABLE_OFFSET_COMMIT if its assignment has changed since it asked. Apache Kafka's -1 then makes
+ * it start at `auto.offset.reset`, and so skip or repeat records.
+ */
+const ASK_AGAIN_OFFSET = -1000
 
 export type OffsetFetch = Decoded<typeof OffsetFetchRequest>
 
@@ -102,16 +110,19 @@ async function fetchGroup(
     // Consumers before 3.9 do not retry after COORDINATOR_NOT_AVAILABLE
     // (org.apache.kafka.coordinator.group.GroupCoordinatorService, `handleOffsetFetchException`).
     const isUnknown = outcome.errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE
-    const errorCode = isUnknown ? errorCodes.NOT_COORDINATOR : outcome.errorCode
-    return { groupId, topics: [], errorCode }
+    return unavailable(
+      group,
+      isUnknown ? errorCodes.NOT_COORDINATOR : outcome.errorCode,
+      apiVersion,
+    )
   }
   let topics = outcome.response
   if (typeof topics === 'number') return { groupId, topics: [], errorCode: topics }
   if (claims.length > 0) {
     // Consumers name their partitions. A tool that lists all offsets gets them during an outage too.
     const cuts = await findCuts(groups.options, groupId, claims, group.topics !== null)
-    const errorCode = errorCodes.COORDINATOR_LOAD_IN_PROGRESS
-    if (cuts === null) return { groupId, topics: [], errorCode }
+    if (cuts === null)
+      return unavailable(group, errorCodes.COORDINATOR_LOAD_IN_PROGRESS, apiVersion)
     if (group.topics !== null) noteFetched(claims)
     if (cuts.size > 0) topics = topics.map((topic) => rewound(topic, cuts))
   }
@@ -123,6 +134,30 @@ async function fetchGroup(
     return topicId === undefined ? [] : [{ ...topic, topicId }]
   })
   return { groupId, topics: withIds }
+}
+
+/**
+ * The response while the coordinator is elsewhere or not ready. Apache Kafka lists no partitions in
+ * it, after which a librdkafka consumer can stay in its group and never read
+ * (confluentinc/librdkafka#5586). librdkafka does ask again for a partition with
+ * UNSTABLE_OFFSET_COMMIT, and still looks for the new coordinator. Other clients go by the group's
+ * error.
+ */
+function unavailable(
+  { groupId, topics }: FetchedGroup,
+  errorCode: number,
+  apiVersion: number,
+): FetchedGroupAnswer {
+  const isRetriable =
+    errorCode === errorCodes.NOT_COORDINATOR ||
+    errorCode === errorCodes.COORDINATOR_LOAD_IN_PROGRESS
+  const asked = isRetriable && apiVersion >= UNSTABLE_SINCE ? (topics ?? []) : []
+  const listed = asked.map(({ name, topicId, partitionIndexes }) => ({
+    name,
+    topicId,
+    partitions: partitionIndexes.map(unstable),
+  }))
+  return { groupId, topics: listed, errorCode }
 }
 
 /** The leader epoch is left out: it is that of a record which the log has lost. */
@@ -201,5 +236,6 @@ function missing(partitionIndex: number, errorCode: number): FetchedPartitionAns
 }
 
 function unstable(partitionIndex: number): FetchedPartitionAnswer {
-  return missing(partitionIndex, errorCodes.UNSTABLE_OFFSET_COMMIT)
+  const errorCode = errorCodes.UNSTABLE_OFFSET_COMMIT
+  return { partitionIndex, committedOffset: ASK_AGAIN_OFFSET, metadata: '', errorCode }
 }

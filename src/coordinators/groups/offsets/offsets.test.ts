@@ -238,7 +238,7 @@ describe('OffsetFetch', () => {
       topics: [
         {
           partitions: [
-            { errorCode: UNSTABLE_OFFSET_COMMIT, committedOffset: -1 },
+            { errorCode: UNSTABLE_OFFSET_COMMIT, committedOffset: -1000 },
             { errorCode: 0, committedOffset: 11 },
           ],
         },

@@ -191,6 +191,26 @@ describe('OffsetFetch', () => {
     })
   })
 
+  it.each([7, 8, 9, 10])(
+    'in version %i, a broker that is not the coordinator tells librdkafka to ask again for each partition',
+    async (version) => {
+      const topics = [{ name: 't', topicId: TOPIC.id, partitionIndexes: [0, 1] }]
+      const group = { groupId: 'g', memberId: null, memberEpoch: -1, topics }
+      const call = fetchOf(version < 8 ? { groupId: 'g', topics } : { groups: [group] })
+      const answer = await new Bench().groups.submit(
+        groupRequests.offsetFetch,
+        call,
+        context(version),
+      )
+      const again = { errorCode: errorCodes.UNSTABLE_OFFSET_COMMIT, committedOffset: -1000 }
+      const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, ...again }))
+      expect(answer.groups?.[0] ?? answer).toMatchObject({
+        errorCode: NOT_COORDINATOR,
+        topics: [{ partitions }],
+      })
+    },
+  )
+
   it('does not tell old consumers that the coordinator is not available', async () => {
     const bench = await committed()
     bench.log().holdsCommits = true
