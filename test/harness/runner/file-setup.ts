@@ -1,4 +1,5 @@
 /** Runs in the worker, before each test file. */
+import './resolve-once.ts'
 import { configureGlobal } from 'fast-check'
 import { afterAll, aroundEach } from 'vitest'
 
