@@ -269,7 +269,7 @@ describe('the cluster checkers report', () => {
   })
 })
 
-test('a seed fails if its second run gives another trace', async () => {
+test('a seed fails if its second run gives another trace', { tags: 'ci' }, async () => {
   let runs = 0
   const profile = { operations: 0, faults: 0 }
   const outcome = { virtualMs: 0, events: 0, starts: 0, failure: null, lastLines: [] }

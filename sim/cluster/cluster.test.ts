@@ -124,22 +124,26 @@ describe('the slow profile', () => {
     thinkMs: 1_500,
   }
 
-  test('short pauses get no broker fenced and shrink no ISR', async () => {
+  test('short pauses get no broker fenced and shrink no ISR', { tags: 'ci' }, async () => {
     expect((await slow.run(pauses, { trace: Trace.none })).failure).toBeNull()
   })
 
-  test('with a session of one second the same pauses fence a broker, and the checker says so', async () => {
-    const hasty = Object.entries({
-      'broker.session.timeout.ms': '1000',
-      'broker.heartbeat.interval.ms': '200',
-    })
-    const nodes = pauses.nodes.map((node) => ({
-      ...node,
-      properties: new Map([...node.properties, ...hasty]),
-    }))
-    const { failure } = await slow.run({ ...pauses, nodes }, { trace: Trace.none })
-    expect(failure?.message).toMatch(/only slow.*is fenced/)
-  })
+  test(
+    'with a session of one second the same pauses fence a broker, and the checker says so',
+    { tags: 'ci' },
+    async () => {
+      const hasty = Object.entries({
+        'broker.session.timeout.ms': '1000',
+        'broker.heartbeat.interval.ms': '200',
+      })
+      const nodes = pauses.nodes.map((node) => ({
+        ...node,
+        properties: new Map([...node.properties, ...hasty]),
+      }))
+      const { failure } = await slow.run({ ...pauses, nodes }, { trace: Trace.none })
+      expect(failure?.message).toMatch(/only slow.*is fenced/)
+    },
+  )
 })
 
 function alternating(): () => number {

@@ -5,13 +5,17 @@ import { drawEmbedded } from './profile.ts'
 import { runEmbedded } from './run.ts'
 import { LogShadow } from './shadow.ts'
 
-test('the same seed gives the same trace, and another seed a different one', async () => {
-  const one = await runEmbedded(drawEmbedded(3))
-  const again = await runEmbedded(drawEmbedded(3))
-  const other = await runEmbedded(drawEmbedded(4))
-  expect(one.hash).toBe(again.hash)
-  expect(one.hash).not.toBe(other.hash)
-})
+test(
+  'the same seed gives the same trace, and another seed a different one',
+  { tags: 'ci' },
+  async () => {
+    const one = await runEmbedded(drawEmbedded(3))
+    const again = await runEmbedded(drawEmbedded(3))
+    const other = await runEmbedded(drawEmbedded(4))
+    expect(one.hash).toBe(again.hash)
+    expect(one.hash).not.toBe(other.hash)
+  },
+)
 
 describe('the checks report', () => {
   type Row = readonly [name: string, checker: string, body: (shadow: LogShadow) => void]
@@ -107,7 +111,7 @@ describe('the checks report', () => {
     expect(() => shadow.opened([])).toThrow(/^lost: /)
   })
 
-  test('a log that is damaged while its program is down', async () => {
+  test('a log that is damaged while its program is down', { tags: 'ci' }, async () => {
     const found = new Set<string>()
     for (const seed of [1, 2, 3, 4]) {
       const { failure } = await runEmbedded(

@@ -43,19 +43,23 @@ test('the same seed gives the same trace, and another seed a different one', asy
   expect(one.hash).not.toBe(other.hash)
 })
 
-test('large commits go through the journal on a fast disk, and never on a slow one', async () => {
-  const findsOn = async (seed: number, syncMs: readonly [number, number]): Promise<number> => {
-    const drawn = withLargeCommits(drawProfile(seed, { operationsMax: 100 }))
-    const { failure, counts } = await runProfile({ ...drawn, faults: 0, disk: { syncMs } })
-    expect(failure).toBeNull()
-    return counts?.['journals with the entries of a fast disk'] ?? 0
-  }
-  // A seed finds none if its topic comes late, or is deleted early.
-  let seed = 6
-  while (seed < 100 && (await findsOn(seed, [0.1, 1])) === 0) seed += 8
-  expect(seed).toBeLessThan(100)
-  expect(await findsOn(seed, [6, 20])).toBe(0)
-})
+test(
+  'large commits go through the journal on a fast disk, and never on a slow one',
+  { tags: 'ci' },
+  async () => {
+    const findsOn = async (seed: number, syncMs: readonly [number, number]): Promise<number> => {
+      const drawn = withLargeCommits(drawProfile(seed, { operationsMax: 100 }))
+      const { failure, counts } = await runProfile({ ...drawn, faults: 0, disk: { syncMs } })
+      expect(failure).toBeNull()
+      return counts?.['journals with the entries of a fast disk'] ?? 0
+    }
+    // A seed finds none if its topic comes late, or is deleted early.
+    let seed = 6
+    while (seed < 100 && (await findsOn(seed, [0.1, 1])) === 0) seed += 8
+    expect(seed).toBeLessThan(100)
+    expect(await findsOn(seed, [6, 20])).toBe(0)
+  },
+)
 
 describe('a sabotaged run fails with', { tags: 'ci' }, () => {
   const FLUSHED: FlushMode = { kind: 'beforeAck', explicit: true }

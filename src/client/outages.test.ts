@@ -195,6 +195,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
 
 it(
   'every call of both libraries waits while another process takes the node over',
+  { tags: 'ci' },
   ClientWorld.with((world) => callAllDuringTakeover(world, 0)),
 )
 

@@ -132,21 +132,25 @@ test.for([
   else expect(await world.settle(read())).toEqual([...EARLY, 'last', 'next'])
 })
 
-test('a reader that has opened beside a stalled writer follows it, all around the ring', async () => {
-  const { world, machine, log } = await openBusy(1, 2 ** 17)
-  const { io } = machine.process('reader')
-  const file = io.disk.open(SEGMENT, 'write')
-  for (let round = 0; round < 70; round++) {
-    const sizeBefore = file.size()
-    await world.settle(log.commit('stalled'))
-    const last = io.disk.readFile(SEGMENT).subarray(sizeBefore)
-    file.truncate(sizeBefore)
-    const reader = await world.settle(openLog('/log', { io, readOnly: true }))
-    await world.settle(file.writeAsync([last], sizeBefore))
-    // The first goes through the journal, and the second does not.
-    if (round % 3 > 0) await world.settle(log.commit('x'.repeat(round * 100)))
-    else await world.settle(log.commit('x'.repeat(2 ** 17)))
-    await world.settle(reader.sync())
-    expect(reader.end, `round ${round}`).toBe(log.end)
-  }
-})
+test(
+  'a reader that has opened beside a stalled writer follows it, all around the ring',
+  { tags: 'ci' },
+  async () => {
+    const { world, machine, log } = await openBusy(1, 2 ** 17)
+    const { io } = machine.process('reader')
+    const file = io.disk.open(SEGMENT, 'write')
+    for (let round = 0; round < 70; round++) {
+      const sizeBefore = file.size()
+      await world.settle(log.commit('stalled'))
+      const last = io.disk.readFile(SEGMENT).subarray(sizeBefore)
+      file.truncate(sizeBefore)
+      const reader = await world.settle(openLog('/log', { io, readOnly: true }))
+      await world.settle(file.writeAsync([last], sizeBefore))
+      // The first goes through the journal, and the second does not.
+      if (round % 3 > 0) await world.settle(log.commit('x'.repeat(round * 100)))
+      else await world.settle(log.commit('x'.repeat(2 ** 17)))
+      await world.settle(reader.sync())
+      expect(reader.end, `round ${round}`).toBe(log.end)
+    }
+  },
+)

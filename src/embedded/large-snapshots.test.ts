@@ -16,17 +16,21 @@ async function save(data = Buffer.from('small')): Promise<void> {
   await log.saveSnapshot({ offset: log.end, data })
 }
 
-test('a program that has an obsolete snapshot open reads all its bytes', async () => {
-  await open()
-  await save(LARGE)
-  await save()
-  const fd = openSync(`${path}/${nameOf(1)}`, 'r')
-  await save()
-  const bytes = readFileSync(fd)
-  closeSync(fd)
-  expect(snapshotNames()).toEqual([nameOf(2), nameOf(3)])
-  expect(LARGE.equals(decodeSnapshot(bytes, 1)?.data ?? Buffer.alloc(0))).toBe(true)
-})
+test(
+  'a program that has an obsolete snapshot open reads all its bytes',
+  { tags: 'ci' },
+  async () => {
+    await open()
+    await save(LARGE)
+    await save()
+    const fd = openSync(`${path}/${nameOf(1)}`, 'r')
+    await save()
+    const bytes = readFileSync(fd)
+    closeSync(fd)
+    expect(snapshotNames()).toEqual([nameOf(2), nameOf(3)])
+    expect(LARGE.equals(decodeSnapshot(bytes, 1)?.data ?? Buffer.alloc(0))).toBe(true)
+  },
+)
 
 test('erase removes a file that a failed write has left', async () => {
   await open()

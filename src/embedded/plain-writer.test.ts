@@ -1,4 +1,8 @@
-/** `openLog` does not write into the directory of a state machine or a store. */
+/**
+ * `openLog` does not write into the directory of a state machine or a store.
+ *
+ * @module-tag ci
+ */
 import { mkdirSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'

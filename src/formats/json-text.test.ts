@@ -51,36 +51,40 @@ function outcomeOf(read: () => Parameters<typeof printJson>[0]): string {
   }
 }
 
-test('a record is read and refused as the library does it, and only where JSON.parse agrees', async () => {
-  const literals = String.raw`0 -0 1.50 1E+3 9223372036854775807 true false null "" "é😀" "\"\\" "\ud83d\/\n"`
-  const { json } = fc.letrec<{ json: string }>((tie) => ({
-    json: fc.oneof(
-      { maxDepth: 3 },
-      fc.constantFrom(...literals.split(' ')),
-      fc.array(tie('json'), { maxLength: 3 }).map((items) => `[${items.join(' ,\n')}]`),
-      fc
-        .array(tie('json'), { maxLength: 3 })
-        .map((items) => `{${items.map((it, at) => `"${'k'.repeat(2 * at)}":\t${it}`).join()}}`),
-    ),
-  }))
-  const slips = ['', ...'"\\,:[]{}01-+.eux/ \t\r\n\v\0\u00a0\u2028'.split(''), '/**/']
-  const slip = fc.tuple(fc.nat(), fc.nat(1), fc.constantFrom(...slips))
-  await fc.assert(
-    fc.property(json, fc.array(slip, { minLength: 30, maxLength: 30 }), (valid, changes) => {
-      const changed = changes.map(([at, cut, added]) => {
-        const position = at % (valid.length + 1)
-        return valid.slice(0, position) + added + valid.slice(position + cut)
-      })
-      for (const text of [valid, ...changed]) {
-        const outcome = outcomeOf(() => readJson(text, { isRecord: true }))
-        expect(outcome, text).toBe(outcomeOf(() => readJson(text)))
-        const parsed = outcomeOf(() => (JSON.parse(text), null))
-        expect(outcome.startsWith('refused'), text).toBe(parsed.startsWith('refused'))
-      }
-    }),
-    { numRuns: 200 },
-  )
-})
+test(
+  'a record is read and refused as the library does it, and only where JSON.parse agrees',
+  { tags: 'ci' },
+  async () => {
+    const literals = String.raw`0 -0 1.50 1E+3 9223372036854775807 true false null "" "é😀" "\"\\" "\ud83d\/\n"`
+    const { json } = fc.letrec<{ json: string }>((tie) => ({
+      json: fc.oneof(
+        { maxDepth: 3 },
+        fc.constantFrom(...literals.split(' ')),
+        fc.array(tie('json'), { maxLength: 3 }).map((items) => `[${items.join(' ,\n')}]`),
+        fc
+          .array(tie('json'), { maxLength: 3 })
+          .map((items) => `{${items.map((it, at) => `"${'k'.repeat(2 * at)}":\t${it}`).join()}}`),
+      ),
+    }))
+    const slips = ['', ...'"\\,:[]{}01-+.eux/ \t\r\n\v\0\u00a0\u2028'.split(''), '/**/']
+    const slip = fc.tuple(fc.nat(), fc.nat(1), fc.constantFrom(...slips))
+    await fc.assert(
+      fc.property(json, fc.array(slip, { minLength: 30, maxLength: 30 }), (valid, changes) => {
+        const changed = changes.map(([at, cut, added]) => {
+          const position = at % (valid.length + 1)
+          return valid.slice(0, position) + added + valid.slice(position + cut)
+        })
+        for (const text of [valid, ...changed]) {
+          const outcome = outcomeOf(() => readJson(text, { isRecord: true }))
+          expect(outcome, text).toBe(outcomeOf(() => readJson(text)))
+          const parsed = outcomeOf(() => (JSON.parse(text), null))
+          expect(outcome.startsWith('refused'), text).toBe(parsed.startsWith('refused'))
+        }
+      }),
+      { numRuns: 200 },
+    )
+  },
+)
 
 test('a record may be nested deeply, and repeat a key with the same value only', () => {
   const deep = `${'['.repeat(1000)}1${']'.repeat(1000)}`

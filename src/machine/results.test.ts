@@ -41,14 +41,18 @@ test('a copied result equals the original, and shares no object with it', async 
   await fc.assert(property, { examples, seed: 1 })
 })
 
-test('a result is copied with a cycle, at any depth, and from another realm', () => {
-  const first = runInNewContext('({})') as { next?: object }
-  let last = first
-  for (let count = 1; count < 20_000; count++) last = last.next = {}
-  last.next = first
-  const copy = copyResult(first)
-  expect([objectsOf(copy).size, sharesObject(copy, first)]).toEqual([20_000, false])
-})
+test(
+  'a result is copied with a cycle, at any depth, and from another realm',
+  { tags: 'ci' },
+  () => {
+    const first = runInNewContext('({})') as { next?: object }
+    let last = first
+    for (let count = 1; count < 20_000; count++) last = last.next = {}
+    last.next = first
+    const copy = copyResult(first)
+    expect([objectsOf(copy).size, sharesObject(copy, first)]).toEqual([20_000, false])
+  },
+)
 
 test('a result whose proxy throws is reported as not copied', () => {
   const { proxy, revoke } = Proxy.revocable({}, {})

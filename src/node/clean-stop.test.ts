@@ -53,22 +53,26 @@ test('a single node confirms every batch that it has stored before it stops', as
   expect(await node.produce('t')).toBe(1 + counts.confirmed)
 })
 
-test('a leader confirms every batch that its successor has before it hands over', async () => {
-  const [one, two, three] = await cluster([BOTH, BOTH, BOTH])
-  await one.start({}, [two, three])
-  await one.create('t', [1, 2, 3])
-  expect(await one.produce('t')).toBe(0)
-  const counts = await produceUntilRefused(one)
-  // The handover would overtake the acknowledgement of a slow follower.
-  const { network } = one.machine.world
-  network.block(three.machine, one.machine, 9092)
-  one.io.clock.after(200, () => network.heal())
-  await one.pass(20)
-  await one.stop()
-  await two.pass(1_000)
-  expect(counts.confirmed).toBeGreaterThan(0)
-  expect(await two.produce('t')).toBe(1 + counts.confirmed)
-})
+test(
+  'a leader confirms every batch that its successor has before it hands over',
+  { tags: 'ci' },
+  async () => {
+    const [one, two, three] = await cluster([BOTH, BOTH, BOTH])
+    await one.start({}, [two, three])
+    await one.create('t', [1, 2, 3])
+    expect(await one.produce('t')).toBe(0)
+    const counts = await produceUntilRefused(one)
+    // The handover would overtake the acknowledgement of a slow follower.
+    const { network } = one.machine.world
+    network.block(three.machine, one.machine, 9092)
+    one.io.clock.after(200, () => network.heal())
+    await one.pass(20)
+    await one.stop()
+    await two.pass(1_000)
+    expect(counts.confirmed).toBeGreaterThan(0)
+    expect(await two.produce('t')).toBe(1 + counts.confirmed)
+  },
+)
 
 test('a node does not wait for the long poll of a consumer when it stops', async () => {
   const node = standalone()

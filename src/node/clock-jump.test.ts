@@ -1,4 +1,8 @@
-/** A wall clock that is set ahead by mistake makes the coordinators forget nothing. */
+/**
+ * A wall clock that is set ahead by mistake makes the coordinators forget nothing.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { committedOffsets, createTopic } from '../client/admin/index.ts'
 import { ClusterClient } from '../client/index.ts'

@@ -51,6 +51,7 @@ test(
 
 test(
   'cancel does not say true of a job that has finished before older ones, if it may not ask which have',
+  { tags: 'ci' },
   inWorld(async (world) => {
     const [slow, quick] = [await world.open('q'), await world.open('q')]
     const manager = await openAsManager(world)
@@ -79,6 +80,7 @@ test(
 
 test(
   'after cancelAll beside a long job, a worker drops the cancelled jobs in bulk, and counts has none of them',
+  { tags: 'ci' },
   inWorld(async (world) => {
     const [queue, worker] = [await world.open('q'), await world.open('q')]
     const [ran, gate] = [[] as unknown[], Promise.withResolvers<void>()]

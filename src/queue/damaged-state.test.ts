@@ -1,4 +1,8 @@
-/** A shared state that stops, or whose rows have lost their records. */
+/**
+ * A shared state that stops, or whose rows have lost their records.
+ *
+ * @module-tag ci
+ */
 import { expect, it } from 'vitest'
 import { ReplicatedLog } from '../replicated/index.ts'
 import { failureOf, inWorld } from './queue-world.fixture.ts'

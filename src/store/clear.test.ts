@@ -36,6 +36,7 @@ onBothLogs((run) => {
 
 test(
   'clear refuses a missing bound, and more keys than a record holds',
+  { tags: 'ci' },
   embedded(async ({ open }) => {
     const store = await open()
     for (let index = 0; index < 7; index++)

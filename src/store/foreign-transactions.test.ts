@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, test } from 'vitest'
 import { TransactionalProducer } from '../client/transactional/index.ts'
 import { add, centsOf, replicated } from './store-world.fixture.ts'

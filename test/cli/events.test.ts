@@ -1,4 +1,8 @@
-/** `cluster events` and `doctor` on real ports: which cluster answers, and who sees what. */
+/**
+ * `cluster events` and `doctor` on real ports: which cluster answers, and who sees what.
+ *
+ * @module-tag ci
+ */
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'

@@ -74,7 +74,7 @@ it(
   },
 )
 
-it('a group whose offset was set beyond the end', async () => {
+it('a group whose offset was set beyond the end', { tags: 'ci' }, async () => {
   const kafka = await oneBroker()
   const { hw, json, evidenceOf } = commandsOn(kafka)
   await hw(['produce', 'restored'], 'a\nb\n')

@@ -64,7 +64,7 @@ async function deadIds(name: string): Promise<string[]> {
   return lines.map((line) => line.split(' ')[0] ?? '')
 }
 
-test('counts the jobs, shows why one is dead, and runs it again', async () => {
+test('counts the jobs, shows why one is dead, and runs it again', { tags: 'ci' }, async () => {
   const mails = await open('mails')
   const id = await mails.add('bad')
   await Promise.all([mails.add('good'), mails.add('later', { delayMs: 3_600_000 })])
@@ -88,60 +88,68 @@ test('counts the jobs, shows why one is dead, and runs it again', async () => {
   expect(await deadIds('mails')).toEqual([])
 })
 
-test('takes out only the chosen letters, and says which it cannot find', async () => {
-  await bury('some', ['a', 'b', 'c', 'd'])
-  for (const line of ['retry some', 'delete-dead some', 'delete-dead some a --all', 'dead a/b'])
-    expect((await hw(`queue ${line}`)).code, line).toBe(2)
-  expect(await hw('queue delete-dead some b x --dry-run')).toMatchObject({
-    code: 1,
-    stdout:
-      "Would delete 1 dead letter of queue 'some' for good\nNothing was changed (--dry-run)\n",
-  })
-  expect(await hw('queue retry some c x --format json')).toMatchObject({
-    code: 1,
-    stdout: '{"queue":"some","retried":1,"notFound":["x"]}\n',
-    stderr: "highwater: Cannot find a dead letter with the id 'x' in queue 'some'\n",
-  })
-  expect(await ok('queue delete-dead some b')).toBe("Deleted 1 dead letter of queue 'some'\n")
-  expect((await deadIds('some')).sort()).toEqual(['a', 'd'])
-  await ok('queue delete-dead some --all')
-  expect(await countsOf('some')).toMatchObject({ due: 1, dead: 0 })
+test(
+  'takes out only the chosen letters, and says which it cannot find',
+  { tags: 'ci' },
+  async () => {
+    await bury('some', ['a', 'b', 'c', 'd'])
+    for (const line of ['retry some', 'delete-dead some', 'delete-dead some a --all', 'dead a/b'])
+      expect((await hw(`queue ${line}`)).code, line).toBe(2)
+    expect(await hw('queue delete-dead some b x --dry-run')).toMatchObject({
+      code: 1,
+      stdout:
+        "Would delete 1 dead letter of queue 'some' for good\nNothing was changed (--dry-run)\n",
+    })
+    expect(await hw('queue retry some c x --format json')).toMatchObject({
+      code: 1,
+      stdout: '{"queue":"some","retried":1,"notFound":["x"]}\n',
+      stderr: "highwater: Cannot find a dead letter with the id 'x' in queue 'some'\n",
+    })
+    expect(await ok('queue delete-dead some b')).toBe("Deleted 1 dead letter of queue 'some'\n")
+    expect((await deadIds('some')).sort()).toEqual(['a', 'd'])
+    await ok('queue delete-dead some --all')
+    expect(await countsOf('some')).toMatchObject({ due: 1, dead: 0 })
 
-  const { code, stderr } = await hw('queue dead smoe')
-  expect(code).toBe(1)
-  expect(stderr).toContain("there is no job queue 'smoe'")
-})
+    const { code, stderr } = await hw('queue dead smoe')
+    expect(code).toBe(1)
+    expect(stderr).toContain("there is no job queue 'smoe'")
+  },
+)
 
-test('lists and cancels jobs, pauses, keeps schedules, and deletes the queue', async () => {
-  const queue = await open('managed')
-  await queue.add('now', { id: 'a' })
-  await queue.add('later', { id: 'b', delayMs: 3_600_000 })
-  expect(await ok('queue jobs managed')).toMatch(/^a {2}since \S+ {2}0 attempts\n$/)
-  const delayed = await ok('queue jobs managed --state delayed --format json')
-  expect(JSON.parse(delayed)).toMatchObject({ id: 'b', value: '"later"' })
-  expect(await ok('queue cancel managed b --dry-run')).toContain("Would cancel job 'b'")
-  expect(await hw('queue cancel managed b x --format json')).toMatchObject({
-    code: 1,
-    stdout: '{"queue":"managed","cancelled":1,"notFound":["x"]}\n',
-  })
+test(
+  'lists and cancels jobs, pauses, keeps schedules, and deletes the queue',
+  { tags: 'ci' },
+  async () => {
+    const queue = await open('managed')
+    await queue.add('now', { id: 'a' })
+    await queue.add('later', { id: 'b', delayMs: 3_600_000 })
+    expect(await ok('queue jobs managed')).toMatch(/^a {2}since \S+ {2}0 attempts\n$/)
+    const delayed = await ok('queue jobs managed --state delayed --format json')
+    expect(JSON.parse(delayed)).toMatchObject({ id: 'b', value: '"later"' })
+    expect(await ok('queue cancel managed b --dry-run')).toContain("Would cancel job 'b'")
+    expect(await hw('queue cancel managed b x --format json')).toMatchObject({
+      code: 1,
+      stdout: '{"queue":"managed","cancelled":1,"notFound":["x"]}\n',
+    })
 
-  await ok('queue pause managed')
-  await ok('queue schedule managed report --cron @daily --time-zone Asia/Tokyo --value "r"')
-  expect((await hw('queue schedule managed report --cron never')).code).toBe(2)
-  expect(await ok('queue list')).toMatch(/^managed +1 +0 +0 +1 +yes$/m)
-  expect(await ok('queue schedules managed')).toMatch(/^report +@daily .* never .*T15:00:00/m)
-  expect(await queue.schedules()).toMatchObject([{ name: 'report', value: 'r' }])
-  await ok('queue remove-schedule managed report')
-  expect((await hw('queue remove-schedule managed report')).code).toBe(1)
-  await ok('queue resume managed')
-  expect(await queue.isPaused()).toBe(false)
+    await ok('queue pause managed')
+    await ok('queue schedule managed report --cron @daily --time-zone Asia/Tokyo --value "r"')
+    expect((await hw('queue schedule managed report --cron never')).code).toBe(2)
+    expect(await ok('queue list')).toMatch(/^managed +1 +0 +0 +1 +yes$/m)
+    expect(await ok('queue schedules managed')).toMatch(/^report +@daily .* never .*T15:00:00/m)
+    expect(await queue.schedules()).toMatchObject([{ name: 'report', value: 'r' }])
+    await ok('queue remove-schedule managed report')
+    expect((await hw('queue remove-schedule managed report')).code).toBe(1)
+    await ok('queue resume managed')
+    expect(await queue.isPaused()).toBe(false)
 
-  expect(await ok('queue delete managed --dry-run')).toContain('1 waiting, 0 delayed, 0 dead')
-  await ok('queue delete managed')
-  expect((await hw('queue delete managed')).stderr).toContain("there is no job queue 'managed'")
-})
+    expect(await ok('queue delete managed --dry-run')).toContain('1 waiting, 0 delayed, 0 dead')
+    await ok('queue delete managed')
+    expect((await hw('queue delete managed')).stderr).toContain("there is no job queue 'managed'")
+  },
+)
 
-test('cancels all jobs only with --all, and not in a dry run', async () => {
+test('cancels all jobs only with --all, and not in a dry run', { tags: 'ci' }, async () => {
   const queue = await open('emptied')
   await queue.add('now', { id: 'a' })
   await queue.add('later', { delayMs: 3_600_000 })
@@ -243,27 +251,33 @@ test('completes the names of queues', { tags: 'ci' }, async () => {
   })
 })
 
-test('jobs that wait or run for long raise no alarm, and none is skipped', async () => {
-  const slow = await open('slow')
-  const { promise: finished, resolve: finish } = Promise.withResolvers<void>()
-  onTestFinished(() => finish())
-  await Promise.all([slow.add('long'), slow.add('later', { delayMs: 3_600_000 })])
-  slow.work(() => finished)
-  await Promise.all([kafka.group('slow').stable(), kafka.group('slow.delayed').stable()])
+test(
+  'jobs that wait or run for long raise no alarm, and none is skipped',
+  { tags: 'ci' },
+  async () => {
+    const slow = await open('slow')
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>()
+    onTestFinished(() => finish())
+    await Promise.all([slow.add('long'), slow.add('later', { delayMs: 3_600_000 })])
+    slow.work(() => finished)
+    await Promise.all([kafka.group('slow').stable(), kafka.group('slow.delayed').stable()])
 
-  await soon(async () => {
-    const { stdout, stderr } = await hw('group describe slow slow.delayed --commit-interval 50ms')
-    expect(stderr, stdout).toContain('the oldest job of slow-0 has been unfinished')
-    expect(stderr).toContain('holds 1 delayed job of queue slow: each waits for its time.')
-  })
-  const doctor = await hw('doctor --commit-interval 50ms')
-  expect(doctor.stdout).toContain('one replica')
-  expect(doctor.stdout).not.toMatch(/(Group|Queue) slow|retention/)
+    await soon(async () => {
+      const { stdout, stderr } = await hw('group describe slow slow.delayed --commit-interval 50ms')
+      expect(stderr, stdout).toContain('the oldest job of slow-0 has been unfinished')
+      expect(stderr).toContain('holds 1 delayed job of queue slow: each waits for its time.')
+    })
+    const doctor = await hw('doctor --commit-interval 50ms')
+    expect(doctor.stdout).toContain('one replica')
+    expect(doctor.stdout).not.toMatch(/(Group|Queue) slow|retention/)
 
-  finish()
-  await slow.close()
-  const idle = await hw('group describe slow.delayed')
-  expect(idle.stderr).toContain('Start a worker')
-  expect(idle.stderr).not.toMatch(/skip|delete/i)
-  expect((await hw('group skip slow.delayed -t slow.delayed:14')).stderr).toContain('would be lost')
-})
+    finish()
+    await slow.close()
+    const idle = await hw('group describe slow.delayed')
+    expect(idle.stderr).toContain('Start a worker')
+    expect(idle.stderr).not.toMatch(/skip|delete/i)
+    expect((await hw('group skip slow.delayed -t slow.delayed:14')).stderr).toContain(
+      'would be lost',
+    )
+  },
+)

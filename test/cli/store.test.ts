@@ -75,19 +75,23 @@ async function checkCommands(store: AnyStore<Tables>, run: Run): Promise<void> {
   expect((await run('store export @ notes')).stdout).toBe(`${lines[3]}\n`)
 }
 
-test('the commands show a store in a directory while its program runs, and change no file', async () => {
-  const { path, store, run } = await openWallet()
-  await checkCommands(store, run)
-  await store.close()
-  const files = () =>
-    readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => [
-      name,
-      statSync(join(path, name)).mtimeMs,
-    ])
-  const before = files()
-  expect((await run('store export @')).stdout).toContain('"ada"')
-  expect(files()).toEqual(before)
-})
+test(
+  'the commands show a store in a directory while its program runs, and change no file',
+  { tags: 'ci' },
+  async () => {
+    const { path, store, run } = await openWallet()
+    await checkCommands(store, run)
+    await store.close()
+    const files = () =>
+      readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => [
+        name,
+        statSync(join(path, name)).mtimeMs,
+      ])
+    const before = files()
+    expect((await run('store export @')).stdout).toContain('"ada"')
+    expect(files()).toEqual(before)
+  },
+)
 
 test('the commands show a store on a cluster, until it moves away', { tags: 'ci' }, async () => {
   const kafka = await startTestCluster({ brokers: 1 })

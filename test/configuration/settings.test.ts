@@ -57,15 +57,19 @@ describe('one environment for the node and for applications', () => {
     KAFKA_REPLICATION_FACTOR: '1',
   }
 
-  test('does not keep the node from starting, and its unknown keys share one line', async () => {
-    const { isReady, told } = await start(await newNode(), { ...KUBERNETES, ...APPLICATION })
-    expect(isReady).toBe(true)
-    expect(told).toEqual([
-      expect.stringContaining("Ignoring KAFKA_REPLICATION_FACTOR: it may be an application's"),
-      'Ignoring acks (KAFKA_ACKS): it belongs to producers, so set it in each of them',
-      'Ignoring brokers (KAFKA_BROKERS), topic (KAFKA_TOPIC): no such keys',
-    ])
-  })
+  test(
+    'does not keep the node from starting, and its unknown keys share one line',
+    { tags: 'ci' },
+    async () => {
+      const { isReady, told } = await start(await newNode(), { ...KUBERNETES, ...APPLICATION })
+      expect(isReady).toBe(true)
+      expect(told).toEqual([
+        expect.stringContaining("Ignoring KAFKA_REPLICATION_FACTOR: it may be an application's"),
+        'Ignoring acks (KAFKA_ACKS): it belongs to producers, so set it in each of them',
+        'Ignoring brokers (KAFKA_BROKERS), topic (KAFKA_TOPIC): no such keys',
+      ])
+    },
+  )
 })
 
 describe('the configuration of a broker with ZooKeeper', { tags: 'ci' }, () => {

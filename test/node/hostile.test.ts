@@ -167,7 +167,7 @@ describe('connections', () => {
     },
   )
 
-  test('on which nothing happens are closed; one that is used stays', async () => {
+  test('on which nothing happens are closed; one that is used stays', { tags: 'ci' }, async () => {
     const config = { 'connections.max.idle.ms': 8_000 }
     // `time.skip` does not age connections, but virtual time does.
     await simulate(

@@ -48,6 +48,7 @@ function readableIn(folder: string): string[] {
 
 test.skipIf(process.platform === 'win32')(
   'other users can read no data of a node, a log or their backups, and the group can',
+  { tags: 'ci' },
   async () => {
     const [folder, backups, mounted] = [openFolder(), openFolder(), openFolder()]
     const url = pathToFileURL(backups).href

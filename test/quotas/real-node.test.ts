@@ -31,29 +31,35 @@ test('highwater quota sets, lists and deletes quotas', async () => {
   })
 })
 
-test('delayed connections are served with and without TLS, also beside one that was reset', async () => {
-  // While the clock stands still, the limit earns no tokens, however slow this machine is.
-  let frozenMs: number | null = null
-  const node = await startSsl(
-    {
-      listeners: 'SSL://127.0.0.1:0,PLAINTEXT://127.0.0.1:0',
-      'listener.name.ssl.max.connection.creation.rate': '5',
-      'listener.name.plaintext.max.connection.creation.rate': '5',
-      'quota.window.num': '2',
-    },
-    { ...nodeClock, monotonicMs: () => frozenMs ?? nodeClock.monotonicMs() },
-  )
-  frozenMs = nodeClock.monotonicMs()
-  onTestFinished(() => void (frozenMs = null))
-  const dial = (listener: string) => connect(node.port(listener), '127.0.0.1').on('error', () => {})
-  const listeners = ['SSL', 'PLAINTEXT']
-  const sockets = listeners.flatMap((name) => Array.from({ length: 6 }, () => dial(name)))
-  const delayed = () => node.metric('highwater_connections_throttled_total', { outcome: 'delayed' })
-  await expect.poll(delayed, { interval: 5 }).toBe(2)
-  for (const socket of sockets) socket.resetAndDestroy()
-  expect(await Promise.all([admits(node), isAnswered(dial('PLAINTEXT'))])).toEqual([true, true])
-  expect(delayed()).toBe(4)
-  await expect
-    .poll(() => node.metric('kafka_server_socketservermetrics_connection_count', {}))
-    .toBe(2)
-})
+test(
+  'delayed connections are served with and without TLS, also beside one that was reset',
+  { tags: 'ci' },
+  async () => {
+    // While the clock stands still, the limit earns no tokens, however slow this machine is.
+    let frozenMs: number | null = null
+    const node = await startSsl(
+      {
+        listeners: 'SSL://127.0.0.1:0,PLAINTEXT://127.0.0.1:0',
+        'listener.name.ssl.max.connection.creation.rate': '5',
+        'listener.name.plaintext.max.connection.creation.rate': '5',
+        'quota.window.num': '2',
+      },
+      { ...nodeClock, monotonicMs: () => frozenMs ?? nodeClock.monotonicMs() },
+    )
+    frozenMs = nodeClock.monotonicMs()
+    onTestFinished(() => void (frozenMs = null))
+    const dial = (listener: string) =>
+      connect(node.port(listener), '127.0.0.1').on('error', () => {})
+    const listeners = ['SSL', 'PLAINTEXT']
+    const sockets = listeners.flatMap((name) => Array.from({ length: 6 }, () => dial(name)))
+    const delayed = () =>
+      node.metric('highwater_connections_throttled_total', { outcome: 'delayed' })
+    await expect.poll(delayed, { interval: 5 }).toBe(2)
+    for (const socket of sockets) socket.resetAndDestroy()
+    expect(await Promise.all([admits(node), isAnswered(dial('PLAINTEXT'))])).toEqual([true, true])
+    expect(delayed()).toBe(4)
+    await expect
+      .poll(() => node.metric('kafka_server_socketservermetrics_connection_count', {}))
+      .toBe(2)
+  },
+)

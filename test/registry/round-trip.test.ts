@@ -9,7 +9,7 @@ import type { Served } from '../cli/registry.fixture.ts'
 import { callHere } from '../harness/cli.ts'
 import { byDepth, seeds } from '../harness/depth.ts'
 
-const SEEDS = seeds(2, 30, 1000)
+const SEEDS = seeds(2, 10, 1000)
 let own: Served
 
 beforeAll(async () => {

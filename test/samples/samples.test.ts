@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { present } from '../../src/base/index.ts'
 import { projectRoot, temporaryFolder } from '../harness/processes.ts'
 import { callHere } from '../harness/cli.ts'
-import { sample } from '../harness/depth.ts'
+import { byDepth } from '../harness/depth.ts'
 import { listReleases, readSamples, unpack } from './files.ts'
 import { OPENED_MS, setClock } from './release.ts'
 import { STORIES } from './stories/index.ts'
@@ -31,8 +31,9 @@ const released = Object.entries(STORIES).filter(([, { since }]) =>
 
 describe.each(released)('%s', (title, story) => {
   const releases = listReleases().filter(({ format }) => format >= story.since)
+  const newest = releases.toSorted((a, b) => a.format - b.format).slice(-1)
 
-  test.concurrent.for(sample(releases, 2, Infinity))(
+  test.concurrent.for(byDepth(newest, releases, releases))(
     'of $name gives the answers that it gave then',
     async ({ name, format }) => {
       const { files, answers } = readSamples(name)

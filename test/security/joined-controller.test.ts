@@ -1,4 +1,8 @@
-/** The controller port of `cluster.join` admits nobody whom the inter-broker listener refuses. */
+/**
+ * The controller port of `cluster.join` admits nobody whom the inter-broker listener refuses.
+ *
+ * @module-tag ci
+ */
 import { expect, it, onTestFinished } from 'vitest'
 
 import { nodeIo } from '../../src/io/index.ts'

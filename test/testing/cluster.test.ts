@@ -50,25 +50,29 @@ test('close() names open connections and rejects the waits in progress', async (
   await expect(kafka.topic('orders').values()).rejects.toThrow('it is closed')
 })
 
-test('reset() ends the faults and leaves only the initial topics, empty', async () => {
-  const kafka = await cluster()
-  const { consumer } = await reader(client(kafka), 'billing')
-  await kafka.group('billing').stable()
-  await kafka.topic('orders').seed(['tea'])
-  await kafka.topic('extra').seed(['cake'])
-  await kafka.group('billing').caughtUp()
-  await consumer.disconnect()
-  await kafka.broker(1).kill()
-  kafka.broker(2).pause()
-  kafka.cut('clients', 'brokers')
-  await kafka.reset()
-  expect(kafka.brokers.map(({ state }) => state)).toEqual(['running', 'running', 'running'])
-  expect(kafka.requests({ api: 'JoinGroup' })).toEqual([])
-  expect(await kafka.topic('orders').values()).toEqual([])
-  const admin = await connected(client(kafka).admin())
-  expect((await admin.listTopics()).sort()).toEqual(['__consumer_offsets', 'orders'])
-  expect((await admin.listGroups()).groups).toEqual([])
-})
+test(
+  'reset() ends the faults and leaves only the initial topics, empty',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster()
+    const { consumer } = await reader(client(kafka), 'billing')
+    await kafka.group('billing').stable()
+    await kafka.topic('orders').seed(['tea'])
+    await kafka.topic('extra').seed(['cake'])
+    await kafka.group('billing').caughtUp()
+    await consumer.disconnect()
+    await kafka.broker(1).kill()
+    kafka.broker(2).pause()
+    kafka.cut('clients', 'brokers')
+    await kafka.reset()
+    expect(kafka.brokers.map(({ state }) => state)).toEqual(['running', 'running', 'running'])
+    expect(kafka.requests({ api: 'JoinGroup' })).toEqual([])
+    expect(await kafka.topic('orders').values()).toEqual([])
+    const admin = await connected(client(kafka).admin())
+    expect((await admin.listTopics()).sort()).toEqual(['__consumer_offsets', 'orders'])
+    expect((await admin.listGroups()).groups).toEqual([])
+  },
+)
 
 test('the configuration reaches the nodes, and HTTP survives a restart', async () => {
   const kafka = await cluster({ http: true, config: () => ({ 'num.partitions': 2 }) })

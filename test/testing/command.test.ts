@@ -7,7 +7,7 @@ const NODE = process.execPath
 const options = { env: { HIGHWATER_TEST_BOOTSTRAP: '' } }
 const testCluster = (...args: string[]) => run(NODE, [MAIN, 'test-cluster', ...args], options)
 
-test('the command gets the cluster, and its exit code is passed on', async () => {
+test('the command gets the cluster, and its exit code is passed on', { tags: 'ci' }, async () => {
   const script = '"$0" "$1" topic list --bootstrap "${KAFKA_BOOTSTRAP:?}"; exit 7'
   const { code, stdout } = await testCluster(
     '--brokers',

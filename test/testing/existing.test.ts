@@ -7,7 +7,7 @@ import { needsFaults, startCluster } from '../../src/testing/index.ts'
 import { SingleUseClient } from '../../src/testing/observe/single-use-client.ts'
 import { client, cluster, connected, failureOf, PATIENT } from './clusters.fixture.ts'
 
-test("only this run's topics and groups are changed and deleted", async () => {
+test("only this run's topics and groups are changed and deleted", { tags: 'ci' }, async () => {
   const host = await cluster({ topics: ['theirs', 'former'] })
   const admin = await connected(client(host).admin())
   const tool = new SingleUseClient(nodeIo(), host.brokers, PATIENT.timeout)
@@ -56,23 +56,29 @@ test('a topic that exists is refused and kept, and those created before it are r
   await expect(host.topic('new').values()).rejects.toThrow('a topic that exists')
 })
 
-test('HIGHWATER_TEST_BOOTSTRAP skips marked tests, and faults in other tests throw', async () => {
-  const host = await cluster({ topics: [] })
-  const declare = { skip: 'skipped' }
-  onTestFinished(() => void vi.unstubAllEnvs())
-  vi.stubEnv('HIGHWATER_TEST_BOOTSTRAP', '')
-  expect(needsFaults(declare)).toBe(declare)
-  vi.stubEnv('HIGHWATER_TEST_BOOTSTRAP', host.bootstrap)
-  expect(needsFaults(declare)).toBe('skipped')
+test(
+  'HIGHWATER_TEST_BOOTSTRAP skips marked tests, and faults in other tests throw',
+  { tags: 'ci' },
+  async () => {
+    const host = await cluster({ topics: [] })
+    const declare = { skip: 'skipped' }
+    onTestFinished(() => void vi.unstubAllEnvs())
+    vi.stubEnv('HIGHWATER_TEST_BOOTSTRAP', '')
+    expect(needsFaults(declare)).toBe(declare)
+    vi.stubEnv('HIGHWATER_TEST_BOOTSTRAP', host.bootstrap)
+    expect(needsFaults(declare)).toBe('skipped')
 
-  const kafka = await startCluster({ topics: ['orders'] })
-  onTestFinished(async () => {
-    await kafka.close()
-  })
-  expect(kafka.bootstrap).toBe(host.bootstrap)
-  expect(() => kafka.leaderOf('orders')).toThrow('needsFaults(test)')
-  await expect(startCluster({ config: { 'num.partitions': 2 } })).rejects.toThrow("option 'config'")
-  await kafka.topic('orders').seed(['tea'])
-  await kafka.reset()
-  expect(await kafka.topic('orders').values()).toEqual([])
-})
+    const kafka = await startCluster({ topics: ['orders'] })
+    onTestFinished(async () => {
+      await kafka.close()
+    })
+    expect(kafka.bootstrap).toBe(host.bootstrap)
+    expect(() => kafka.leaderOf('orders')).toThrow('needsFaults(test)')
+    await expect(startCluster({ config: { 'num.partitions': 2 } })).rejects.toThrow(
+      "option 'config'",
+    )
+    await kafka.topic('orders').seed(['tea'])
+    await kafka.reset()
+    expect(await kafka.topic('orders').values()).toEqual([])
+  },
+)

@@ -98,55 +98,59 @@ test(
   },
 )
 
-test('a queue is awaited, its locks end in a skip, and its dead records reach their topic', async () => {
-  const kafka = await cluster({ brokers: 1, http: true })
-  const jobs = kafka.group('jobs')
-  await jobs.configure({
-    'errors.deadletterqueue.topic.name': 'dlq.jobs',
-    'errors.deadletterqueue.copy.record.enable': true,
-    'share.record.lock.duration.ms': 15_000,
-  })
-  const slow = Promise.withResolvers<Verdict>()
-  const verdicts: Record<'tea' | 'jam' | 'pie', Verdict | Promise<Verdict>> = {
-    tea: 'accept',
-    jam: 'reject',
-    pie: slow.promise,
-  }
-  const deliveries = worker(kafka, (value) => verdicts[value as keyof typeof verdicts])
-  onTestFinished(() => slow.resolve('accept'))
-  const members = await jobs.stable({ members: 1 })
-  await kafka.topic('orders').seed(['tea', 'jam'])
-  await jobs.caughtUp()
-  expect(await kafka.topic('dlq.jobs').values()).toEqual(['jam'])
+test(
+  'a queue is awaited, its locks end in a skip, and its dead records reach their topic',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ brokers: 1, http: true })
+    const jobs = kafka.group('jobs')
+    await jobs.configure({
+      'errors.deadletterqueue.topic.name': 'dlq.jobs',
+      'errors.deadletterqueue.copy.record.enable': true,
+      'share.record.lock.duration.ms': 15_000,
+    })
+    const slow = Promise.withResolvers<Verdict>()
+    const verdicts: Record<'tea' | 'jam' | 'pie', Verdict | Promise<Verdict>> = {
+      tea: 'accept',
+      jam: 'reject',
+      pie: slow.promise,
+    }
+    const deliveries = worker(kafka, (value) => verdicts[value as keyof typeof verdicts])
+    onTestFinished(() => slow.resolve('accept'))
+    const members = await jobs.stable({ members: 1 })
+    await kafka.topic('orders').seed(['tea', 'jam'])
+    await jobs.caughtUp()
+    expect(await kafka.topic('dlq.jobs').values()).toEqual(['jam'])
 
-  await kafka.topic('orders').seed(['pie'])
-  await expect.poll(() => deliveries, PATIENT).toContain('pie 1')
-  expect((await failureOf(() => jobs.caughtUp({ timeoutMs: 50 }))).code).toBe('TIMED_OUT')
-  const rows = async () => (await gatherQueue(clientOf(kafka), 'jobs', null)).rows
-  const holders = [{ memberId: members[0]?.memberId, records: 1 }]
-  expect(await rows()).toMatchObject([{ inFlight: 1, holders, waiting: 0, dead: 1 }])
-  await kafka.time.skip('1 minute')
-  expect(await rows()).toMatchObject([{ inFlight: 0, waiting: 1 }])
-  expect(await jobs.stable()).toEqual(members)
-  const metrics = await metricsOf(kafka.broker(1))
-  expect([
-    metrics.value('highwater_share_backlog', { group: 'jobs' }),
-    metrics.value('kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total'),
-    metrics.value('kafka_server_sharegroupmetrics_recordacknowledgements_total', {
-      ackType: 'Reject',
-    }),
-    metrics.value('kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count'),
-    metrics.value(`${COORDINATOR}_share_group_count`, { state: 'Stable' }),
-  ]).toEqual([1, 1, 1, 1, 1])
+    await kafka.topic('orders').seed(['pie'])
+    await expect.poll(() => deliveries, PATIENT).toContain('pie 1')
+    expect((await failureOf(() => jobs.caughtUp({ timeoutMs: 50 }))).code).toBe('TIMED_OUT')
+    const rows = async () => (await gatherQueue(clientOf(kafka), 'jobs', null)).rows
+    const holders = [{ memberId: members[0]?.memberId, records: 1 }]
+    expect(await rows()).toMatchObject([{ inFlight: 1, holders, waiting: 0, dead: 1 }])
+    await kafka.time.skip('1 minute')
+    expect(await rows()).toMatchObject([{ inFlight: 0, waiting: 1 }])
+    expect(await jobs.stable()).toEqual(members)
+    const metrics = await metricsOf(kafka.broker(1))
+    expect([
+      metrics.value('highwater_share_backlog', { group: 'jobs' }),
+      metrics.value('kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total'),
+      metrics.value('kafka_server_sharegroupmetrics_recordacknowledgements_total', {
+        ackType: 'Reject',
+      }),
+      metrics.value('kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count'),
+      metrics.value(`${COORDINATOR}_share_group_count`, { state: 'Stable' }),
+    ]).toEqual([1, 1, 1, 1, 1])
 
-  kafka.answer('ShareFetch', { group: 'jobs' }, 'SHARE_SESSION_NOT_FOUND')
-  // A late accept would count, since no other member has acquired the record.
-  verdicts.pie = 'accept'
-  slow.resolve('release')
-  await jobs.caughtUp()
-  expect(deliveries).toEqual(['tea 1', 'jam 1', 'pie 1', 'pie 2'])
-  expect(await jobs.offsets()).toEqual([{ topic: 'orders', partition: 0, offset: 3 }])
-})
+    kafka.answer('ShareFetch', { group: 'jobs' }, 'SHARE_SESSION_NOT_FOUND')
+    // A late accept would count, since no other member has acquired the record.
+    verdicts.pie = 'accept'
+    slow.resolve('release')
+    await jobs.caughtUp()
+    expect(deliveries).toEqual(['tea 1', 'jam 1', 'pie 1', 'pie 2'])
+    expect(await jobs.offsets()).toEqual([{ topic: 'orders', partition: 0, offset: 3 }])
+  },
+)
 
 test('a reset removes both kinds of group with their members and settings', async () => {
   const kafka = await cluster({ brokers: 1 })

@@ -39,19 +39,23 @@ function failOnce({ value, attempt }: Job<string>): void {
   if (value === 'flaky' && attempt === 1) throw new Error('The provider is down')
 }
 
-test('a skip ends the delays and pauses that it covers, under fake timers too', async () => {
-  vi.useFakeTimers({ now: 0 })
-  onTestFinished(() => void vi.useRealTimers())
-  const kafka = await cluster({ brokers: 1 })
-  const { queue, next } = await work(kafka.settingsFor('queue'), failOnce)
-  await queue.add('tomorrow', { delayMs: 24 * HOUR_MS })
-  await queue.add('flaky')
-  expect(await next()).toBe('flaky 1')
-  await kafka.time.skip('1h')
-  expect(await next()).toBe('flaky 2')
-  await kafka.time.skip('23h')
-  expect(await next()).toBe('tomorrow 1')
-})
+test(
+  'a skip ends the delays and pauses that it covers, under fake timers too',
+  { tags: 'ci' },
+  async () => {
+    vi.useFakeTimers({ now: 0 })
+    onTestFinished(() => void vi.useRealTimers())
+    const kafka = await cluster({ brokers: 1 })
+    const { queue, next } = await work(kafka.settingsFor('queue'), failOnce)
+    await queue.add('tomorrow', { delayMs: 24 * HOUR_MS })
+    await queue.add('flaky')
+    expect(await next()).toBe('flaky 1')
+    await kafka.time.skip('1h')
+    expect(await next()).toBe('flaky 2')
+    await kafka.time.skip('23h')
+    expect(await next()).toBe('tomorrow 1')
+  },
+)
 
 test('a skip makes a schedule due, and a reset ends it and a pause', { tags: 'ci' }, async () => {
   const kafka = await cluster({ brokers: 1 })

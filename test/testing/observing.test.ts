@@ -36,23 +36,27 @@ test('records() reads more than one fetch can carry', { tags: 'ci' }, async () =
   expect((await orders.values()).map(Number)).toEqual([...Array(600).keys()])
 })
 
-test('after stable(), a consumer that starts at the end misses nothing', async () => {
-  const kafka = await cluster()
-  kafka.answer('OffsetFetch', {}, { delayMs: 100 })
-  const { seen } = await reader(client(kafka), 'billing')
-  const billing = kafka.group('billing')
-  expect(await billing.stable({ members: 1 })).toMatchObject([
-    { clientId: 'shop', partitions: [{ topic: 'orders', partition: 0 }] },
-  ])
-  await kafka.topic('orders').seed(['tea', 'cake'])
-  await billing.caughtUp()
-  expect(seen).toEqual(['tea', 'cake'])
-  expect(await billing.offsets()).toEqual([{ topic: 'orders', partition: 0, offset: 2 }])
-  expect(kafka.requests({ api: 'SyncGroup', group: 'billing', clientId: 'shop' })).toMatchObject([
-    { body: { generationId: 1 }, errors: [] },
-  ])
-  expect(kafka.requests({ api: 'Produce' })).toEqual([])
-})
+test(
+  'after stable(), a consumer that starts at the end misses nothing',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster()
+    kafka.answer('OffsetFetch', {}, { delayMs: 100 })
+    const { seen } = await reader(client(kafka), 'billing')
+    const billing = kafka.group('billing')
+    expect(await billing.stable({ members: 1 })).toMatchObject([
+      { clientId: 'shop', partitions: [{ topic: 'orders', partition: 0 }] },
+    ])
+    await kafka.topic('orders').seed(['tea', 'cake'])
+    await billing.caughtUp()
+    expect(seen).toEqual(['tea', 'cake'])
+    expect(await billing.offsets()).toEqual([{ topic: 'orders', partition: 0, offset: 2 }])
+    expect(kafka.requests({ api: 'SyncGroup', group: 'billing', clientId: 'shop' })).toMatchObject([
+      { body: { generationId: 1 }, errors: [] },
+    ])
+    expect(kafka.requests({ api: 'Produce' })).toEqual([])
+  },
+)
 
 test('a wait for a group names the group that clients asked for instead', async () => {
   const kafka = await cluster()

@@ -46,7 +46,7 @@ test('a consumer that gets its partition anew after a reset skips nothing', asyn
   await expect.poll(() => seen, PATIENT).toEqual(['tea'])
 })
 
-test('a reset waits for each of the groups that share a client id', async () => {
+test('a reset waits for each of the groups that share a client id', { tags: 'ci' }, async () => {
   const kafka = await cluster({ brokers: 1 })
   await reader(client(kafka), 'billing')
   const { consumer } = await reader(client(kafka), 'mail')

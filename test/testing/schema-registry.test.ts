@@ -46,21 +46,25 @@ test('one URL works whichever broker is lost, and on a new one', { tags: 'ci' },
   expect([await register(kafka, 'a'), await register(kafka, 'z')]).toEqual([1, ++id])
 })
 
-test('schemas outlast a reset and a skip, and nothing else shows the registry', async () => {
-  const kafka = await cluster({ schemaRegistry: true, brokers: 1 })
-  const admin = await connected(client(kafka).admin())
-  const topics = ['__consumer_offsets', '_schemas', 'orders']
-  expect((await admin.listTopics()).sort()).toEqual(topics)
-  await admin.disconnect()
-  expect([await register(kafka, 'a'), await register(kafka, 'b')]).toEqual([1, 2])
-  await kafka.reset()
-  await kafka.time.skip('400 days')
-  await (await kafka.broker(1).kill()).end()
-  expect([await register(kafka, 'c'), await register(kafka, 'b')]).toEqual([3, 2])
-  expect(kafka.requests()).toEqual([])
-  expect(await kafka.close()).toEqual({ openConnections: [] })
-  await expect(register(kafka, 'd')).rejects.toThrow('fetch failed')
-})
+test(
+  'schemas outlast a reset and a skip, and nothing else shows the registry',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ schemaRegistry: true, brokers: 1 })
+    const admin = await connected(client(kafka).admin())
+    const topics = ['__consumer_offsets', '_schemas', 'orders']
+    expect((await admin.listTopics()).sort()).toEqual(topics)
+    await admin.disconnect()
+    expect([await register(kafka, 'a'), await register(kafka, 'b')]).toEqual([1, 2])
+    await kafka.reset()
+    await kafka.time.skip('400 days')
+    await (await kafka.broker(1).kill()).end()
+    expect([await register(kafka, 'c'), await register(kafka, 'b')]).toEqual([3, 2])
+    expect(kafka.requests()).toEqual([])
+    expect(await kafka.close()).toEqual({ openConnections: [] })
+    await expect(register(kafka, 'd')).rejects.toThrow('fetch failed')
+  },
+)
 
 test('the doctor finds nothing wrong with the topic', { tags: 'ci' }, async () => {
   const kafka = await cluster({ schemaRegistry: true, http: true })

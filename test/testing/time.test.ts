@@ -1,28 +1,36 @@
 import { expect, test } from 'vitest'
 import { client, cluster, connected, reader, seller } from './clusters.fixture.ts'
 
-test("retention follows skipped time, and a real client's later records are young", async () => {
-  const kafka = await cluster()
-  const sell = await seller(kafka)
-  const orders = kafka.topic('orders')
-  await sell('tea')
-  await kafka.time.skip('6 days')
-  expect(await orders.values()).toEqual(['tea'])
-  await kafka.time.skip('2 days')
-  expect(await orders.values()).toEqual([])
-  await sell('cake')
-  await kafka.time.skip('1 hour')
-  expect(await orders.values()).toEqual(['cake'])
-  await expect(kafka.time.skip('1 month')).rejects.toThrow("found '1 month'")
-})
+test(
+  "retention follows skipped time, and a real client's later records are young",
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster()
+    const sell = await seller(kafka)
+    const orders = kafka.topic('orders')
+    await sell('tea')
+    await kafka.time.skip('6 days')
+    expect(await orders.values()).toEqual(['tea'])
+    await kafka.time.skip('2 days')
+    expect(await orders.values()).toEqual([])
+    await sell('cake')
+    await kafka.time.skip('1 hour')
+    expect(await orders.values()).toEqual(['cake'])
+    await expect(kafka.time.skip('1 month')).rejects.toThrow("found '1 month'")
+  },
+)
 
-test('a skip that is shorter than the check interval applies retention too', async () => {
-  const kafka = await cluster({ topics: { orders: { config: { 'retention.ms': 90_000 } } } })
-  await kafka.time.skip('1 hour')
-  await kafka.topic('orders').seed(['tea'])
-  await kafka.time.skip('2 minutes')
-  expect(await kafka.topic('orders').values()).toEqual([])
-})
+test(
+  'a skip that is shorter than the check interval applies retention too',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ topics: { orders: { config: { 'retention.ms': 90_000 } } } })
+    await kafka.time.skip('1 hour')
+    await kafka.topic('orders').seed(['tea'])
+    await kafka.time.skip('2 minutes')
+    expect(await kafka.topic('orders').values()).toEqual([])
+  },
+)
 
 test(
   'a connected consumer keeps its session and offsets; those of an empty group expire',
@@ -58,21 +66,25 @@ test('the session of a consumer that is cut off expires', { tags: 'ci' }, async 
   await kafka.group('billing').stable({ members: 1 })
 })
 
-test('a transaction that stays open is aborted, which frees the records behind it', async () => {
-  const kafka = await cluster()
-  const orders = kafka.topic('orders')
-  const producer = await connected(
-    client(kafka).producer({ transactionalId: 'shop', transactionTimeout: 600_000 }),
-  )
-  const transaction = await producer.transaction()
-  await transaction.send({ topic: 'orders', messages: [{ value: 'tea' }] })
-  await orders.seed(['cake'])
-  await kafka.time.skip('5 minutes')
-  expect(await orders.values()).toEqual([])
-  await kafka.time.skip('6 minutes')
-  expect(await orders.values()).toEqual(['cake'])
-  expect(await orders.values({ isolation: 'read_uncommitted' })).toEqual(['tea', 'cake'])
-})
+test(
+  'a transaction that stays open is aborted, which frees the records behind it',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster()
+    const orders = kafka.topic('orders')
+    const producer = await connected(
+      client(kafka).producer({ transactionalId: 'shop', transactionTimeout: 600_000 }),
+    )
+    const transaction = await producer.transaction()
+    await transaction.send({ topic: 'orders', messages: [{ value: 'tea' }] })
+    await orders.seed(['cake'])
+    await kafka.time.skip('5 minutes')
+    expect(await orders.values()).toEqual([])
+    await kafka.time.skip('6 minutes')
+    expect(await orders.values()).toEqual(['cake'])
+    expect(await orders.values({ isolation: 'read_uncommitted' })).toEqual(['tea', 'cake'])
+  },
+)
 
 test(
   'compaction keeps the last value of each key, and drops a tombstone after a day',

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, test, vi } from 'vitest'
 import { IncrementalAlterConfigsRequest } from '../../protocol/index.ts'
 import { LogWorld } from '../../replicated/log-world.fixture.ts'

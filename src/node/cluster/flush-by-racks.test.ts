@@ -1,4 +1,8 @@
-/** What `flush.before.ack=auto` means on whole nodes, also while brokers and settings change. */
+/**
+ * What `flush.before.ack=auto` means on whole nodes, also while brokers and settings change.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { present } from '../../base/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'

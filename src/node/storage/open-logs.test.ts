@@ -101,41 +101,47 @@ test('the cluster may change how long producers are remembered', async () => {
   await expect.poll(() => log.activeProducers()).toEqual([])
 })
 
-test('nothing is dropped before the node knows how long it is to be kept, nor what no topic owns', async () => {
-  const before = await open()
-  const ids = new Map(
-    TOPICS.map((name) => [name, randomUuid((size) => io.entropy.randomBytes(size))]),
-  )
-  for (const [name, id] of ids) {
-    const log = await before.logs.openOrCreate(name, 0, id, LOG_CONFIG_DEFAULTS)
-    const buffer = buildBatch([{ key: null, value: Buffer.from('old'), timestampMs: 1 }], {})
-    log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })
-    log.highWatermark = log.logEnd
-  }
-  await before.logs.close()
-  for (const name of TOPICS) utimesSync(`${path}/${name}-0/00000000000000000000.log`, 1, 1)
+test(
+  'nothing is dropped before the node knows how long it is to be kept, nor what no topic owns',
+  { tags: 'ci' },
+  async () => {
+    const before = await open()
+    const ids = new Map(
+      TOPICS.map((name) => [name, randomUuid((size) => io.entropy.randomBytes(size))]),
+    )
+    for (const [name, id] of ids) {
+      const log = await before.logs.openOrCreate(name, 0, id, LOG_CONFIG_DEFAULTS)
+      const buffer = buildBatch([{ key: null, value: Buffer.from('old'), timestampMs: 1 }], {})
+      log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })
+      log.highWatermark = log.logEnd
+    }
+    await before.logs.close()
+    for (const name of TOPICS) utimesSync(`${path}/${name}-0/00000000000000000000.log`, 1, 1)
 
-  const { metadata } = await open()
-  // Reads the start of each first segment from disk, because asking the log would load it.
-  const starts = () =>
-    TOPICS.map((name) => {
-      const segments = readdirSync(`${path}/${name}-0`).filter((file) => file.endsWith('.log'))
-      return Math.min(...segments.map((file) => Number.parseInt(file, 10)))
-    })
-  await sleep(10 * CHECK_MS)
-  expect(starts()).toEqual([0, 0, 0])
+    const { metadata } = await open()
+    // Reads the start of each first segment from disk, because asking the log would load it.
+    const starts = () =>
+      TOPICS.map((name) => {
+        const segments = readdirSync(`${path}/${name}-0`).filter((file) => file.endsWith('.log'))
+        return Math.min(...segments.map((file) => Number.parseInt(file, 10)))
+      })
+    await sleep(10 * CHECK_MS)
+    expect(starts()).toEqual([0, 0, 0])
 
-  const records = ['default', 'forever'].flatMap((name) => topicRecords(name, ids.get(name) ?? ''))
-  metadata.load([{ offsetLast: 9, epoch: 1, timestampMs: 1, records }])
-  metadata.follow(NOBODY)
-  await expect.poll(starts).toEqual([1, 0, 0])
-  await sleep(10 * CHECK_MS)
-  expect(starts()).toEqual([1, 0, 0])
+    const records = ['default', 'forever'].flatMap((name) =>
+      topicRecords(name, ids.get(name) ?? ''),
+    )
+    metadata.load([{ offsetLast: 9, epoch: 1, timestampMs: 1, records }])
+    metadata.follow(NOBODY)
+    await expect.poll(starts).toEqual([1, 0, 0])
+    await sleep(10 * CHECK_MS)
+    expect(starts()).toEqual([1, 0, 0])
 
-  // Configuration changes also reach unused logs.
-  metadata.load([{ offsetLast: 10, epoch: 1, timestampMs: 1, records: [retention(null)] }])
-  await expect.poll(starts).toEqual([1, 1, 0])
-})
+    // Configuration changes also reach unused logs.
+    metadata.load([{ offsetLast: 10, epoch: 1, timestampMs: 1, records: [retention(null)] }])
+    await expect.poll(starts).toEqual([1, 1, 0])
+  },
+)
 
 test('the cleaner does not trust the in-sync set while the controller is out of touch', async () => {
   let isInTouch = false

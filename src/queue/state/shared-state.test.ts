@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, it } from 'vitest'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
 import { DEFAULT_SNAPSHOT_BYTES } from '../../machine/definition.ts'

@@ -78,21 +78,25 @@ it('the shared state evicts the oldest job ids when there are too many', { tags:
   ])
 })
 
-it('with too many entries, those of dropped jobs go first, and a cancelled job that waits stays', () => {
-  const state = initialState()
-  const jobs = [jobWith('cancelled', 1)]
-  commit(state, 'beginCancel', { jobs, nowMs: 0 })
-  commit(state, 'endCancel', { jobs, duplicates: [], isWaiting: true })
-  const dropped = { status: 'dropped', dueMs: 0, forgetMs: 9 * DAY_MS } as const
-  for (let index = 0; index <= DEDUP_KEYS_MAX; index++) state.discards.set(String(index), dropped)
-  take(state, DAY_MS)
-  expect([state.discards.size, state.discards.has('1'), state.discards.has('2')]).toEqual([
-    DEDUP_KEYS_MAX,
-    false,
-    true,
-  ])
-  expect(take(state, DAY_MS, ...jobs)).toEqual(['drop'])
-})
+it(
+  'with too many entries, those of dropped jobs go first, and a cancelled job that waits stays',
+  { tags: 'ci' },
+  () => {
+    const state = initialState()
+    const jobs = [jobWith('cancelled', 1)]
+    commit(state, 'beginCancel', { jobs, nowMs: 0 })
+    commit(state, 'endCancel', { jobs, duplicates: [], isWaiting: true })
+    const dropped = { status: 'dropped', dueMs: 0, forgetMs: 9 * DAY_MS } as const
+    for (let index = 0; index <= DEDUP_KEYS_MAX; index++) state.discards.set(String(index), dropped)
+    take(state, DAY_MS)
+    expect([state.discards.size, state.discards.has('1'), state.discards.has('2')]).toEqual([
+      DEDUP_KEYS_MAX,
+      false,
+      true,
+    ])
+    expect(take(state, DAY_MS, ...jobs)).toEqual(['drop'])
+  },
+)
 
 it('a paused queue starts no job, and a repeated beginCancel does not reopen a cancellation', () => {
   const state = initialState()

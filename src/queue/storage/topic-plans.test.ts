@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { minInsyncReplicas } from '../../client/admin/index.ts'
 import { NodeConnection } from '../../rpc/index.ts'

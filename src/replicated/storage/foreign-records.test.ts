@@ -1,4 +1,8 @@
-/** `NAME.meta` with records that are not the log's own. */
+/**
+ * `NAME.meta` with records that are not the log's own.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { Producer } from '../../client/producer/index.ts'
 import { fill, readTo } from '../history-suite.fixture.ts'

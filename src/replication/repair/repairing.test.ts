@@ -138,17 +138,21 @@ describe('a damaged range', () => {
     expect(world.eventCount - before).toBeLessThan(5_000)
   })
 
-  test('that all replicas share fails only its own reads, and is logged once', async () => {
-    const bench = await new Bench().start()
-    for (const id of [1, 2, 3]) await bench.rot(id, 5)
-    await bench.pass(600_000)
-    for (const broker of bench.cluster.brokers) {
-      expect(await bench.read(broker, 5)).toBe('corrupt')
-      for (const offset of [4, 6]) expect(await bench.read(broker, offset)).toBe('batches')
-      expect(bench.told(broker.id)).toEqual(['log.damaged 5', 'log.repair.failed 5'])
-      expect(broker.partitions?.repairCounts.failed).toBeGreaterThan(10)
-    }
-  })
+  test(
+    'that all replicas share fails only its own reads, and is logged once',
+    { tags: 'ci' },
+    async () => {
+      const bench = await new Bench().start()
+      for (const id of [1, 2, 3]) await bench.rot(id, 5)
+      await bench.pass(600_000)
+      for (const broker of bench.cluster.brokers) {
+        expect(await bench.read(broker, 5)).toBe('corrupt')
+        for (const offset of [4, 6]) expect(await bench.read(broker, offset)).toBe('batches')
+        expect(bench.told(broker.id)).toEqual(['log.damaged 5', 'log.repair.failed 5'])
+        expect(broker.partitions?.repairCounts.failed).toBeGreaterThan(10)
+      }
+    },
+  )
 })
 
 test('a repair asks the leader, then the ISR, then the rest, but never itself or a dead broker', () => {

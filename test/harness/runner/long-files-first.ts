@@ -3,7 +3,7 @@ import type { TestSpecification } from 'vitest/node'
 
 /** From the longest kind of test file to shorter ones. The last pattern matches all the rest. */
 const KINDS = [
-  /\/sim\/seeds\.test/,
+  /\/(sim\/seeds|test\/samples\/samples)\.test/,
   /\.e2e\.ts$/,
   // Most tests of these subjects start processes.
   /\/test\/(cli|cluster|configuration|fuzz|node|storage)\//,

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { avro, json, parcel, protobuf, startRegistry } from './api.fixture.ts'

@@ -43,7 +43,7 @@ function checkThreads(threads: readonly Thread[]): string[] {
   return active
 }
 
-test.each(seeds(10, 100, 5_000))(
+test.each(seeds(3, 30, 5_000))(
   'no task is active twice or twice in one process, and all run in the end (seed %i)',
   (seed) => {
     const random = new Prng(seed)

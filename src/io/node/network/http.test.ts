@@ -81,26 +81,30 @@ describe('open connections', () => {
     clearInterval(timer)
   }
 
-  it('closes those whose peer makes no progress, and keeps a response that only waits', async () => {
-    const { open } = await start({ headMs: 500, stallMs: 100, connectionsMax: 100 })
-    const events = await vi.waitFor(async () => {
-      const socket = await open(GET.replace('/', '/events'))
-      await once(socket, 'data', { signal: AbortSignal.timeout(1_000) })
-      return socket
-    }, 120_000)
-    const closings = [
-      closed((await open()).resume(), ''),
-      closed((await open('GET / HTTP/1.1\r\nA: ')).resume(), 'a'),
-      closed((await open(`${GET}GET / HTTP/1.1\r\nA: `)).resume(), 'a'),
-      closed(
-        (await open('POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 99999\r\n\r\n')).resume(),
-        'a',
-      ),
-      closed(await open(GET.replace('/', '/flood')), '\r\n'),
-    ]
-    await Promise.all(closings)
-    expect(events.resume().closed).toBe(false)
-  })
+  it(
+    'closes those whose peer makes no progress, and keeps a response that only waits',
+    { tags: 'ci' },
+    async () => {
+      const { open } = await start({ headMs: 500, stallMs: 100, connectionsMax: 100 })
+      const events = await vi.waitFor(async () => {
+        const socket = await open(GET.replace('/', '/events'))
+        await once(socket, 'data', { signal: AbortSignal.timeout(1_000) })
+        return socket
+      }, 120_000)
+      const closings = [
+        closed((await open()).resume(), ''),
+        closed((await open('GET / HTTP/1.1\r\nA: ')).resume(), 'a'),
+        closed((await open(`${GET}GET / HTTP/1.1\r\nA: `)).resume(), 'a'),
+        closed(
+          (await open('POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 99999\r\n\r\n')).resume(),
+          'a',
+        ),
+        closed(await open(GET.replace('/', '/flood')), '\r\n'),
+      ]
+      await Promise.all(closings)
+      expect(events.resume().closed).toBe(false)
+    },
+  )
 
   it('makes room for a new one by closing the oldest that has no request', async () => {
     const { open, url } = await start({ headMs: 60_000, stallMs: 60_000, connectionsMax: 3 })

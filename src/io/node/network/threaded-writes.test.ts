@@ -24,24 +24,28 @@ async function socketPair(): Promise<[ours: Socket, theirs: Socket]> {
   return [ours, theirs]
 }
 
-test('long and short writes arrive whole and in order, also when the kernel takes only a part', async () => {
-  const [ours, theirs] = await socketPair()
-  const connection = new NodeConnection(ours, newSink())
-  const prng = new Prng(1)
-  const all = Buffer.alloc(40 * MIB, prng.bytes(100_003))
-  const [wanted, sent]: [number[], number[]] = [[], []]
-  for (let start = 0; start < all.length;) {
-    const end = start + prng.pick([1, 5_000, 300_000, 3 * MIB])
-    connection.write([all.subarray(start, end)], () => sent.push(end))
-    wanted.push((start = end))
-  }
-  connection.end()
-  // The peer reads nothing until the kernel is full, and has left the rest of a write to the socket.
-  const isFull = () => ours.writableLength > 0 || sent.length === wanted.length
-  await vi.waitUntil(isFull, { timeout: 10_000, interval: 5 })
-  expect((await bytesOf(theirs)).equals(all)).toBe(true)
-  expect(sent).toEqual(wanted)
-})
+test(
+  'long and short writes arrive whole and in order, also when the kernel takes only a part',
+  { tags: 'ci' },
+  async () => {
+    const [ours, theirs] = await socketPair()
+    const connection = new NodeConnection(ours, newSink())
+    const prng = new Prng(1)
+    const all = Buffer.alloc(40 * MIB, prng.bytes(100_003))
+    const [wanted, sent]: [number[], number[]] = [[], []]
+    for (let start = 0; start < all.length;) {
+      const end = start + prng.pick([1, 5_000, 300_000, 3 * MIB])
+      connection.write([all.subarray(start, end)], () => sent.push(end))
+      wanted.push((start = end))
+    }
+    connection.end()
+    // The peer reads nothing until the kernel is full, and has left the rest of a write to the socket.
+    const isFull = () => ours.writableLength > 0 || sent.length === wanted.length
+    await vi.waitUntil(isFull, { timeout: 10_000, interval: 5 })
+    expect((await bytesOf(theirs)).equals(all)).toBe(true)
+    expect(sent).toEqual(wanted)
+  },
+)
 
 test.runIf(hasThreads)(
   'a long write that meets EAGAIN in a thread arrives whole, later',
