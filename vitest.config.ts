@@ -1,8 +1,7 @@
-import { defaultExclude, defineConfig } from 'vitest/config'
+import { defineConfig } from 'vitest/config'
 import { testsApache } from './test/harness/broker.ts'
 import { byDepth, depth, isTooDeep } from './test/harness/depth.ts'
 import { LongFilesFirst } from './test/harness/runner/long-files-first.ts'
-import { passedBefore } from './test/harness/runner/passed-before.ts'
 import { Progress } from './test/harness/runner/progress.ts'
 import { Verdict } from './test/harness/runner/verdict.ts'
 
@@ -45,7 +44,6 @@ export default defineConfig({
         test: {
           name: 'core',
           include: ['{src,console,test,sim}/**/*.test.ts'],
-          exclude: [...defaultExclude, ...passedBefore.map(({ path }) => path)],
           isolate: false,
           runner: 'test/harness/runner/file-runner.ts',
         },

@@ -19,8 +19,6 @@ export default function setUp(): void {
   env['TMPDIR'] = root
   // Workers and simulations load the sources. A shared cache halves the cost of each start.
   env['NODE_COMPILE_CACHE'] ??= join(root, 'compiled')
-  // A test that starts a vitest of its own must not share the list.
-  delete env['TEST_PASSED_LIST']
   // AWS's libraries would ask a metadata address for keys.
   env['AWS_EC2_METADATA_DISABLED'] = 'true'
   // Also after Ctrl-C, when vitest skips the teardown.

@@ -10,7 +10,6 @@ import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
 import { depth, isLong, isTooDeep } from '../depth.ts'
 import { ALLOWED_SKIPS } from './allowed-skips.ts'
 import { endLeftBehind } from './left-behind.ts'
-import { listPassed, passedBefore } from './passed-before.ts'
 
 export class Verdict implements Reporter {
   #vitest!: Vitest
@@ -48,18 +47,15 @@ export class Verdict implements Reporter {
       ...unhandled.map(() => 'an error that no test has caught'),
     ]
     if (failures.length > 0) process.exitCode = 1
-    listPassed(files)
 
     const allowed = skipped.filter((test) => !isForbidden(test))
     const deeper = named.length - tests.length
-    const earlier = passedBefore.reduce((sum, { testCount }) => sum + testCount, 0)
     const lines = [
       ...allowed.map((test) => `skipped: ${describeSkip(test)}`),
       ...failures.map((failure) => `FAILED ${failure}`),
-      ...(earlier > 0 ? [`${earlier} tests have passed in npm test, and did not run again`] : []),
       ...(deeper > 0 ? [`${deeper} skipped tests need a greater TEST_DEPTH than ${depth}`] : []),
       ...(isLong ? [`To repeat: TEST_DEPTH=long TEST_SEED=${process.env['TEST_SEED']}`] : []),
-      `${ended('passed').length + earlier} passed, ${failures.length} failed, ${allowed.length + deeper} skipped`,
+      `${ended('passed').length} passed, ${failures.length} failed, ${allowed.length + deeper} skipped`,
     ]
     this.#vitest.logger.log(lines.join('\n'))
   }
