@@ -1,5 +1,4 @@
 /** Runs in the worker, before each test file. */
-import './resolve-once.ts'
 import { configureGlobal } from 'fast-check'
 import { afterAll, aroundEach } from 'vitest'
 
@@ -7,7 +6,9 @@ import { testSignal } from '../current-test.ts'
 import { byDepth, firstSeed } from '../depth.ts'
 import { endAllChildren } from '../processes.ts'
 import { closeRegistries } from '../registry.ts'
+import { resolveOnce } from './resolve-once.ts'
 
+resolveOnce()
 configureGlobal({ seed: firstSeed, numRuns: byDepth(30, 100, 300) })
 
 aroundEach((runTest, { signal }) => testSignal.run(signal, runTest))

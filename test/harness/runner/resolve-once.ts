@@ -4,7 +4,7 @@
  * Only the watch mode needs to know all importers of a file.
  */
 import { registerHooks } from 'node:module'
-import type { ResolveFnOutput } from 'node:module'
+import type { ModuleHooks, ResolveFnOutput, ResolveHookContext } from 'node:module'
 
 const ROOT = new URL('../../../', import.meta.url).href
 const OUR_FOLDERS = ['src/', 'sim/', 'test/'].map((folder) => ROOT + folder)
@@ -19,12 +19,19 @@ function keyOf(specifier: string, parentURL = ''): string | null {
   return specifier.startsWith('#') || specifier.startsWith('node:') ? specifier : null
 }
 
-if (process.env['VITEST_MODE'] === 'RUN') {
-  registerHooks({
+function isPlainImport({ conditions, importAttributes }: ResolveHookContext): boolean {
+  return conditions.includes('import') && importAttributes['type'] === undefined
+}
+
+let hooks: ModuleHooks | undefined
+
+/** Only the first call in a worker has an effect. */
+export function resolveOnce(): void {
+  if (process.env['VITEST_MODE'] !== 'RUN') return
+  hooks ??= registerHooks({
     resolve(specifier, context, next) {
       const key = keyOf(specifier, context.parentURL)
-      const isPlain = context.conditions.includes('import') && !context.importAttributes['type']
-      if (key === null || !isPlain) return next(specifier, context)
+      if (key === null || !isPlainImport(context)) return next(specifier, context)
       return resolved.getOrInsertComputed(key, () => ({
         ...next(specifier, context),
         shortCircuit: true,
