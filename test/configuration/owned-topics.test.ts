@@ -120,6 +120,28 @@ describe('a broker', () => {
   )
 
   test(
+    'does not let AlterConfigs drop what keeps the records of an internal topic',
+    inWorld(async (world) => {
+      const compacted = { 'cleanup.policy': 'compact' }
+      const needed = {
+        _schemas: compacted,
+        __consumer_offsets: compacted,
+        __transaction_state: compacted,
+        __share_group_state: KEPT,
+      }
+      for (const [name, settings] of Object.entries(needed)) {
+        await declare(world, { [name]: 1 }, settings)
+        const larger = { 'max.message.bytes': '9000000' }
+        expect(await replace(world, name, larger), name).toBe(REFUSED)
+        expect(await ownSettings(world, name)).toMatchObject(settings)
+        expect(await replace(world, name, { ...settings, ...larger })).toBe('NONE')
+        // A value that the request names is the operator's choice, as in Apache Kafka.
+        expect(await replace(world, name, HARMFUL)).toBe('NONE')
+      }
+    }),
+  )
+
+  test(
     "leaves topics alone that only have an owner's names",
     inWorld(async (world) => {
       const alike = { a: 1, 'a.meta': 4, 'a.delayed': 20, 'dlq.a': 1 }

@@ -1,7 +1,7 @@
 /**
  * Rejects a change of settings that would let retention or compaction delete the records of a
- * replicated log or a job queue. The controller asks, and so does the broker that forwards the request:
- * its controller may be Apache Kafka's, or have other defaults in its file.
+ * replicated log, a job queue or an internal topic. The controller makes this check, and so does the
+ * broker that forwards the request: its controller may be Apache Kafka's, or have other defaults.
  */
 import {
   evidenceTopicOf,
@@ -14,7 +14,7 @@ import {
   QUEUE_MARK,
 } from '../../base/index.ts'
 import type { OwnerName } from '../../base/index.ts'
-import { configResourceTypes, resolveTopicConfig } from '../../metadata/index.ts'
+import { configResourceTypes, INTERNAL_TOPICS, resolveTopicConfig } from '../../metadata/index.ts'
 import type { BrokerSettings, ConfigResource, MetadataImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ApiError } from '../decision.ts'
@@ -25,6 +25,8 @@ type Key = keyof typeof NO_RETENTION
 
 const KEYS = Object.keys(NO_RETENTION) as Key[]
 const NONE: ReadonlyMap<string, string> = new Map()
+const REMOVAL_ADVICE =
+  'AlterConfigs removes each setting that it does not name: repeat them all, or use IncrementalAlterConfigs'
 
 /** @param broker this node's settings, which stand for those of the other brokers */
 export function ownerRetentionError(
@@ -36,13 +38,30 @@ export function ownerRetentionError(
   if (changes.get(OWNER_GUARD_KEY) === null) return null
   const harm =
     type === configResourceTypes.TOPIC
-      ? harmToTopic(image, name, changes, broker)
+      ? (harmToInternalTopic(image, name, changes) ?? harmToTopic(image, name, changes, broker))
       : type === configResourceTypes.BROKER
         ? harmOfDefaults(image, name, changes, broker)
         : null
   if (harm === null) return null
   const message = `${harm}. The option --force of 'highwater config' overrides this`
   return { code: errorCodes.POLICY_VIOLATION, message }
+}
+
+/** Only a removal counts. A value that the request names is the operator's choice, as in Apache Kafka. */
+function harmToInternalTopic(
+  image: MetadataImage,
+  topic: string,
+  changes: ConfigChanges,
+): string | null {
+  const internal = INTERNAL_TOPICS.find(({ name }) => name === topic)
+  if (internal === undefined) return null
+  const current = image.configs.ofTopic(topic)
+  // Retention does not apply to a topic that is only compacted.
+  const keys = current.get('cleanup.policy') === 'compact' ? ['cleanup.policy'] : KEYS
+  const removed = keys.filter((key) => current.has(key) && changes.get(key) === null)
+  if (removed.length === 0) return null
+  const settings = removed.map((key) => `${key}=${current.get(key)}`).join(', ')
+  return `Topic '${topic}' stores the state of ${internal.feature}, which could be deleted without ${settings}. ${REMOVAL_ADVICE}`
 }
 
 /** A removal counts even if the default is right, because each broker's file may have another. */
@@ -60,9 +79,7 @@ function harmToTopic(
   })
   const owner = harmful.length === 0 ? undefined : ownerOf(image, topic, broker)
   if (owner === undefined) return null
-  const advice = harmful.some((key) => changes.get(key) === null)
-    ? '. AlterConfigs removes each setting that it does not name: repeat them all, or use IncrementalAlterConfigs'
-    : ''
+  const advice = harmful.some((key) => changes.get(key) === null) ? `. ${REMOVAL_ADVICE}` : ''
   return `Topic '${topic}' belongs to ${ownerText(owner)}, whose records could be deleted without ${needed(harmful)}${advice}`
 }
 
