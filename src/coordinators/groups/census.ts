@@ -1,6 +1,7 @@
 /**
- * The groups of this node, for metrics. The caller may yield to the event loop between two items:
- * nothing comes twice, although groups come and go meanwhile.
+ * Lists the groups that this node coordinates, and their offsets, for metrics. The caller may yield
+ * to the event loop between two items: no item is listed twice, even if groups are created or
+ * deleted meanwhile.
  */
 import { findGroup, GroupStep } from './kind.ts'
 import type { GroupCoordinator, GroupsState, GroupView } from './kind.ts'

@@ -1,6 +1,7 @@
 /**
- * What a kind of group must provide, and what it gets to work with. The kinds are listed in
- * `kinds.ts`. All other code reaches a group through {@link findGroup}.
+ * The interface that each kind of group (classic, consumer, share, streams) implements, and the
+ * state and the step that a kind works with. The kinds are listed in `kinds.ts`. All other code
+ * reaches a group through {@link findGroup}.
  */
 import type { Entropy, TimeSliceSource } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'

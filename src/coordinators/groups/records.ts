@@ -1,10 +1,12 @@
 /**
  * The records of `__consumer_offsets` that all kinds of group share, byte for byte as Apache Kafka
- * 4.3 writes them (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the schemas
- * in kafka-group-coordinator). An offset may also have a tagged field of our own, its history epoch.
+ * 4.3 writes them (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the
+ * schemas in kafka-group-coordinator). An offset may also have a tagged field of our own, its
+ * history epoch.
  *
- * Besides offsets, that is GroupMetadata. It holds a classic group, but its tombstone also ends a
- * simple one, and the other kinds must know when it replaces their records.
+ * The shared records are offsets and GroupMetadata. GroupMetadata holds a classic group, but its
+ * tombstone also deletes a simple group, and the other kinds must know when a GroupMetadata record
+ * replaces their records.
  *
  * Key: int16 type, then the key's fields. Value: int16 version, then the value's fields; a null
  * value deletes the key.

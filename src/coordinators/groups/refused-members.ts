@@ -1,6 +1,8 @@
 /**
- * Remembers the last classic member that a group has refused for its assignors. The client is told
- * only INCONSISTENT_GROUP_PROTOCOL, and the group looks healthy without it. Nothing here is in the log.
+ * Remembers the last classic member that a group has refused because its assignors or its protocol
+ * type do not match. The client is told only INCONSISTENT_GROUP_PROTOCOL, and the group looks
+ * healthy without that member, so the cause is logged and shown when the group is described. The
+ * refusal is kept only in memory.
  */
 import { formatAgo } from '../../base/index.ts'
 import type { CallContext, GroupStep } from './kind.ts'

@@ -1,8 +1,11 @@
 /**
- * An offset alone does not name a record: a log that has lost its end, in a power cut or an unclean
- * election, gives the same offsets to new records. So a coordinator stores each position with its
- * *history epoch*, a leader epoch in which the partition's log reached that far. No record of a later
- * epoch can have been read by then. Where the later epochs begin, the position ends at the latest.
+ * Ties a stored position, such as a committed offset, to the history of its partition's log.
+ *
+ * An offset alone does not identify a record: a log that has lost its end, in a power cut or an
+ * unclean election, gives the same offsets to new records. So a coordinator stores each position
+ * with its *history epoch*, a leader epoch in which the partition's log reached that position. No
+ * record of a later epoch can have been read when the position was stored. So the position is
+ * capped at the offset where the later epochs begin.
  */
 import type { Uuid } from '../../base/index.ts'
 import { field, int32 } from '../../wire/index.ts'

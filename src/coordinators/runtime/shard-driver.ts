@@ -8,8 +8,9 @@
  * later epoch never acknowledges them, because the log may hold other records at the same offsets
  * by then (KAFKA-20634).
  *
- * The epoch may also end without this node's knowledge. A commit proves that it had not. So a
- * decision without records asks the log for that proof, and a shard in doubt answers nothing.
+ * The epoch may also end without this node's knowledge. A commit proves that the epoch had not
+ * ended. A decision without records has no commit, so it asks the log to confirm the leadership.
+ * While the partition may have a newer leader, the shard refuses all requests.
  */
 import { assert } from '../../base/index.ts'
 import { contain } from '../../io/index.ts'

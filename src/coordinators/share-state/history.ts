@@ -1,6 +1,6 @@
 /**
- * Keeps the state of a share-partition from hiding the records that its partition gets after it has
- * lost others: see `../runtime/histories.ts`.
+ * Truncates the state of a share-partition after its partition has lost records. New records reuse
+ * the lost offsets, and the old state would mark them as finished. See `../runtime/histories.ts`.
  */
 import { INT32_MAX, partitionName } from '../../base/index.ts'
 import { NO_HISTORY } from '../runtime/index.ts'

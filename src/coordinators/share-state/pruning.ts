@@ -1,6 +1,7 @@
 /**
- * Keeps the log short. It cannot be compacted, because all updates of a share-partition have one
- * key. Instead, old snapshots are written again, and the records before the oldest one are deleted
+ * Keeps a partition of `__share_group_state` short. The topic cannot be compacted, because all
+ * updates of a share-partition have one key. Instead, old snapshots are written again, and the
+ * records before the oldest current snapshot are deleted
  * (ShareCoordinatorShard.snapshotColdPartitions, ShareCoordinatorService.performRecordPruning).
  *
  * A timer runs only while there is something to delete.

@@ -1,7 +1,8 @@
 /**
- * A leader loads a share-partition at its first fetch, and only then writes the dead letters that are
- * due. The group may have no member by then, and only this coordinator knows of the letters. So it
- * reminds the leader until they are written. A timer runs only while there are such letters.
+ * Reminds partition leaders to write pending dead letters. A leader loads a share-partition at its
+ * first fetch, and only then writes the dead letters that are due. If the group has no member, no
+ * fetch comes, and only the share coordinator knows of the dead letters. So the coordinator reminds
+ * the leader until they are written. A timer runs only while dead letters are pending.
  */
 import { ARCHIVING, AVAILABLE } from './batches.ts'
 import type { StateBatch } from './batches.ts'

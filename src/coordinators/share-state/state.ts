@@ -1,4 +1,7 @@
-/** What the share coordinator works with: its settings, the state of one partition, and a step. */
+/**
+ * The share coordinator's settings, the state of one `__share_group_state` partition, and the step
+ * in which a request is decided.
+ */
 import { assert } from '../../base/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { NO_HISTORY, Step } from '../runtime/index.ts'

@@ -4,9 +4,9 @@ import type { Clock, Timer } from '../../io/index.ts'
 export const HOLD_MS_MAX = 250
 
 /**
- * Briefly delays what would append to `__transaction_state`: requests, and the completion of
- * prepared transactions. A backup reads the ends of all logs meanwhile, and checks for itself that
- * nothing was appended. See src/backup/source/README.md.
+ * Briefly delays everything that would append to `__transaction_state`: requests, and the
+ * completion of prepared transactions. A backup reads the ends of all logs meanwhile, and checks
+ * for itself that nothing was appended. See src/backup/source/README.md.
  */
 export class TransactionHold {
   readonly #clock: Clock

@@ -7,8 +7,8 @@ const DELAY_MS = 5
 /**
  * Delays the reports that a transaction's markers are written, until a request asks about that id,
  * or for a few milliseconds. The last report leads to the Complete record, for which nobody waits.
- * If that began a flush at once, the producer's next transaction would wait for this flush and then
- * for its own. Now they share one.
+ * If that record began a flush at once, the producer's next transaction would wait for that flush
+ * and then for its own. With the delay, both share one flush.
  */
 export class MarkerReports {
   readonly #clock: Clock

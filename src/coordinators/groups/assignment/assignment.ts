@@ -1,4 +1,4 @@
-/** What assignors take and return, and assignments as sets of partitions. */
+/** The input and output types of the assignors, and set operations on assignments. */
 import type { Uuid } from '../../../base/index.ts'
 
 /** Partitions by topic id. Each list ascends and is not empty. Nobody changes an assignment. */

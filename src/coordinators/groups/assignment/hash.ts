@@ -1,7 +1,7 @@
 /**
  * The hash over a group's topics, bit for bit as Apache Kafka computes it (`Utils.computeTopicHash`
- * and `computeGroupHash` of its group coordinator). It is stored with the group epoch, and a
- * coordinator that computes another one rebalances the group.
+ * and `computeGroupHash` of its group coordinator). The hash is stored with the group epoch, and a
+ * coordinator that computes a different hash rebalances the group.
  */
 import { uuidToBytes } from '../../../base/index.ts'
 import type { ClusterImage, MetadataImage, TopicImage } from '../../../metadata/index.ts'

@@ -1,6 +1,6 @@
 /**
- * A group as the assignors work on it. The partitions of all its topics are numbered through, topic
- * after topic. Such a number is a slot.
+ * The representation of a group on which the assignors work. The partitions of all the group's
+ * topics are numbered consecutively, topic after topic. Such a number is called a slot.
  */
 import { isSameList } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'

@@ -1,13 +1,14 @@
 /**
- * Decides how many partitions each member gets from each pool, a set of partitions that the same
- * members may have. The result is the best there is: no other is more even, and none that is as
- * even moves fewer partitions.
+ * Decides how many partitions each member gets from each pool. A pool is a set of partitions that
+ * can be assigned to the same members. The result is optimal: no other assignment is more even, and
+ * no equally even assignment moves fewer partitions.
  *
- * In each round every member gets one more partition, until there is none that it can reach. If its
- * own pools are empty, it takes one from a member that can have another instead, and so on. A
- * partition costs nothing while the member has fewer of that pool than it held, and the cheapest
- * path is always taken first. This is a flow of least cost by successive shortest paths, with
- * Dinic's labels so that one search serves many paths.
+ * In each round every member gets one more partition, until the member can reach no free partition.
+ * If a member's own pools are empty, it takes a partition from a member that can get a replacement
+ * from another pool, and so on. A partition costs nothing while the member has fewer partitions of
+ * that pool than it held before, and the cheapest path is always taken first. This is a
+ * minimum-cost flow by successive shortest paths, with Dinic's labels so that one search serves
+ * many paths.
  */
 
 /** Distances stay small integers, which is much faster than `Infinity`. */

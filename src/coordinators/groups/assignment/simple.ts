@@ -1,8 +1,8 @@
 /**
  * The assignor `simple`, for share groups. It keeps the rules of Apache Kafka's `SimpleAssignor`:
  * every member gets a partition, all partitions get equally many members, and members get equally
- * many partitions, give or take one. If subscriptions differ, the rules hold for each topic apart.
- * Within the rules, members keep as many partitions as they can.
+ * many partitions, give or take one. If subscriptions differ, the rules hold for each topic
+ * separately. Within the rules, members keep as many partitions as they can.
  */
 import { present } from '../../../base/index.ts'
 import type { Assignor } from './assignment.ts'

@@ -1,6 +1,7 @@
 /**
- * The assignor `uniform`: members get as equal numbers of partitions as their subscriptions allow,
- * and as few partitions move as that allows.
+ * The assignor `uniform`. It spreads the partitions over the members as evenly as their
+ * subscriptions allow. Among equally even assignments, it chooses one that moves the fewest
+ * partitions.
  */
 import { assert } from '../../../base/index.ts'
 import type { Assignor } from './assignment.ts'

@@ -1,6 +1,6 @@
 /**
  * XXH3 with 64 bits and the seed 0 (the xxHash specification, version 0.2.0). Short inputs are
- * mixed as `bigint`. The inner loop for long ones uses plain numbers, which is far faster.
+ * mixed as `bigint`. The inner loop for long inputs uses plain numbers, which is far faster.
  */
 import { assert } from '../../../base/index.ts'
 

@@ -1,6 +1,7 @@
 /**
- * Heartbeat and LeaveGroup: a member stays, or goes. Rules:
- * org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupHeartbeat...`,
+ * Heartbeat and LeaveGroup: a member of a classic group renews its session, or leaves the group.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupHeartbeat...`,
  * `classicGroupLeave...`), KIP-345 for several members in one LeaveGroup.
  */
 import { errorCodes, HeartbeatApi, LeaveGroupApi } from '../../../protocol/index.ts'

@@ -1,6 +1,6 @@
 /**
- * How a group gets from one generation to the next: wait for the members to join, begin the
- * generation, wait for the leader's assignment. A member whose session expires starts that too.
+ * The rebalance of a classic group: wait for the members to join, begin the next generation, and
+ * wait for the leader's assignment. The expiry of a member's session also starts a rebalance.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`prepareRebalance` and what
  * follows).

@@ -1,7 +1,8 @@
 /**
- * Serves the classic members of a consumer group. Nobody leads and nobody waits: JoinGroup answers
- * at once with the member's epoch as its generation, SyncGroup returns the coordinator's assignment,
- * and Heartbeat asks the member to join again whenever there is news for it.
+ * Serves the members of a consumer group that use the classic protocol. No member is the leader,
+ * and no request waits: JoinGroup answers at once with the member's epoch as its generation,
+ * SyncGroup returns the coordinator's assignment, and Heartbeat asks the member to join again
+ * whenever its epoch or assignment must change.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroup…ToConsumerGroup`).
  */

@@ -1,9 +1,10 @@
 /**
- * One consumer group: what its records say, and the indexes that keep a heartbeat from looking at
- * other members. Only `stored.ts` calls the methods that change it.
+ * The in-memory state of one consumer group: the contents of its records, and indexes that let a
+ * heartbeat avoid a scan of the other members. Only `stored.ts` calls the methods that change the
+ * group.
  *
- * While a half compacted log loads, records come in any order, and two members may seem to have one
- * partition or one instance id. The later record wins (KAFKA-19862).
+ * While a partly compacted log is replayed, records come in any order, and two members may seem to
+ * own the same partition or instance id. The later record wins (KAFKA-19862).
  */
 import type { Re2Pattern, Uuid } from '../../../base/index.ts'
 import type { AclsImage } from '../../../metadata/index.ts'

@@ -1,9 +1,10 @@
 /**
- * ConsumerGroupHeartbeat: with this one request a member joins, stays, learns its partitions,
- * confirms that it has given some up, and leaves (KIP-848).
+ * ConsumerGroupHeartbeat: with this one request a member joins, renews its session, learns its
+ * partitions, confirms that it has revoked partitions, and leaves (KIP-848).
  *
- * An accepted heartbeat passes the stages in {@link stay}. Each stage appends only if it has
- * something to change, and the group is sound after each. In a stable group none has.
+ * An accepted heartbeat passes the stages in {@link stay}. Each stage appends records only if it
+ * has something to change, and the group is consistent after each stage. In a stable group no stage
+ * appends anything.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`consumerGroupHeartbeat`).
  */

@@ -1,7 +1,8 @@
 /**
- * Members come, change and go, whichever protocol they speak. Rules:
- * org.apache.kafka.coordinator.group.GroupMetadataManager (`replaceMember`, `maybeReconcile`,
- * `consumerGroupFenceMembers`).
+ * Adds, updates and removes the members of a consumer group, whichever protocol they use.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`replaceMember`,
+ * `maybeReconcile`, `consumerGroupFenceMembers`).
  */
 import { assert } from '../../../base/index.ts'
 import { difference } from '../assignment/assignment.ts'

@@ -1,6 +1,8 @@
 /**
- * Moves one member towards its target. It first gives up what it must, and keeps its epoch until it
- * says that it has. Then it takes the target's epoch, and each partition as soon as nobody has it.
+ * Moves one member of a consumer group towards its target assignment. The member first revokes the
+ * partitions that are not in its target, and keeps its epoch until it confirms the revocation. Then
+ * it gets the target's epoch, and each new partition as soon as no other member owns that
+ * partition.
  *
  * Rules: org.apache.kafka.coordinator.group.modern.consumer.CurrentAssignmentBuilder.
  */

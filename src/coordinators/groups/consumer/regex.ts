@@ -1,7 +1,7 @@
 /**
- * Finds the topics of a member's regular expression, among those that the member may describe. Its
- * heartbeat starts a search when topics have come or gone, or the ACLs have changed. A long search
- * goes on in slices, between other requests.
+ * Finds the topics that match a member's regular expression, among the topics that the member may
+ * describe. The member's heartbeat starts a search when topics have been created or deleted, or the
+ * ACLs have changed. A long search runs in slices, between other requests.
  *
  * Rules: org.apache.kafka.coordinator.group.modern.consumer.TopicRegexResolver.
  */
@@ -15,7 +15,7 @@ import { recordTypes, RegexValue } from './records.ts'
 import { consumerGroup } from './stored.ts'
 import { raiseGroupEpoch } from './target.ts'
 
-/** The member whose rights decided may have left since. As in Apache Kafka. */
+/** The member whose permissions were used for the search may have left since, as in Apache Kafka. */
 const REFRESH_MS = 10 * 60_000
 /** About a millisecond, in steps of the matcher. */
 const SLICE_STEPS = 60_000

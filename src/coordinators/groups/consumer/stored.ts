@@ -1,4 +1,4 @@
-/** The consumer groups of one partition, and what their records mean. */
+/** The consumer groups of one `__consumer_offsets` partition, and how each record changes them. */
 import { present } from '../../../base/index.ts'
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import { readSubjectKey } from '../epochs/records.ts'

@@ -1,6 +1,6 @@
 /**
- * Keeps the group epoch and the target up to date. Any heartbeat does that, and costs nothing more
- * while both are.
+ * Keeps a consumer group's epoch and target assignment up to date. Every heartbeat checks both, and
+ * the check is cheap while neither has to change.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`updateSubscriptionMetadata`,
  * `maybeUpdateTargetAssignment`).

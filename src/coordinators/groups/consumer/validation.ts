@@ -1,9 +1,10 @@
 /**
- * Whether a ConsumerGroupHeartbeat is accepted. Nothing here changes anything, so a refused request
+ * Validates a ConsumerGroupHeartbeat. No function here changes any state, so a refused request
  * leaves no trace.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupCoordinatorService
- * (`throwIfConsumerGroupHeartbeatRequestIsInvalid`), GroupMetadataManager (`consumerGroupHeartbeat`).
+ * (`throwIfConsumerGroupHeartbeatRequestIsInvalid`), GroupMetadataManager
+ * (`consumerGroupHeartbeat`).
  */
 import { GROUP_VERSION } from '../../../metadata/index.ts'
 import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Tells a group when the connection of a member's last heartbeat has closed. That is how a killed
- * process shows, long before its session ends. Apache Kafka waits for the session.
+ * Tells a group when the connection of a member's last heartbeat has closed. A closed connection
+ * reveals a killed process long before the member's session expires. Apache Kafka waits for the
+ * session timeout.
  */
 import { contain } from '../../../io/index.ts'
 import type { CallContext, GroupCoordinator, GroupStep } from '../kind.ts'
@@ -66,9 +67,9 @@ export function forgetConnections(group: Group): void {
 }
 
 /**
- * Call it when a member joins. Those that the coordinator has not heard since it loaded the group
- * may have died with the coordinator before, as when one process has both. From the first join on,
- * somebody waits for their partitions, so they count as disconnected.
+ * Call it when a member joins. Members that have sent no heartbeat since the coordinator loaded the
+ * group may have died with the previous coordinator, as when one process runs both. The joining
+ * member waits for their partitions, so from the first join on they count as disconnected.
  */
 export function disconnectUnheard(
   group: Group,

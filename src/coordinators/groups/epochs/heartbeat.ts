@@ -50,7 +50,9 @@ export function excessOf(names: readonly string[]): string | null {
 const HURRIED_MS_MIN = 100
 /** However many of its members wait, a group sends at most 1,000 hurried heartbeats a second. */
 const MS_PER_MEMBER = 1
-/** A long wait grows by at most this part of itself, and costs few heartbeats. */
+/**
+ * The interval as a fraction of the time already waited, so that a long wait costs few heartbeats.
+ */
 const PART_OF_WAIT = 1 / 8
 
 /**

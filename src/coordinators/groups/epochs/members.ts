@@ -1,6 +1,6 @@
 /**
- * The members of consumer groups and streams groups: who has sent a request, who may join, and who
- * owns what. A refusal changes nothing.
+ * Membership rules of consumer groups and streams groups: which member has sent a request, whether
+ * a member may join, and which member owns which partition or task. A refusal changes no state.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`consumerGroupHeartbeat`,
  * `streamsGroupHeartbeat`).

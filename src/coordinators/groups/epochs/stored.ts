@@ -1,6 +1,7 @@
 /**
- * The groups of one kind in one partition, folded from its records. Compaction may have removed any
- * record that a later one replaces, so each value creates the group and the member that it needs.
+ * Builds the groups of one kind in one `__consumer_offsets` partition from the partition's records.
+ * Compaction may have removed any record that a later record replaces, so applying a record creates
+ * its group and its member if they are missing.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`replay`).
  */

@@ -1,6 +1,7 @@
 /**
- * The epochs of a group whose coordinator assigns the partitions (KIP-848), and its target: what
- * each member shall have in the end.
+ * The epochs and the target assignment of a group whose coordinator assigns the partitions
+ * (KIP-848). The target assignment says which partitions each member will own once it has
+ * reconciled.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`maybeUpdateTargetAssignment`),
  * KIP-1263.

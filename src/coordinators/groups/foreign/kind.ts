@@ -1,6 +1,6 @@
 /**
- * Looks after leftovers: the records that a group of the newer protocols has left under an id that
- * has another group now, or none. This kind has no groups of its own.
+ * The kind that tracks and removes leftovers: records of a consumer, share or streams group whose
+ * group id now belongs to another group, or to no group. This kind has no groups of its own.
  */
 import { assert } from '../../../base/index.ts'
 import type { GroupKind, GroupStep, GroupView } from '../kind.ts'

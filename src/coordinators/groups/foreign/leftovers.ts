@@ -1,7 +1,8 @@
 /**
- * Removes leftovers: the records of a foreign group that was replaced or deleted without their
- * tombstones, as earlier versions of Highwater did. After compaction Apache Kafka would take them
- * for a part of the id's next group, and fail to load the partition.
+ * Removes leftovers: the records of a consumer, share or streams group (a "foreign" group) that was
+ * replaced or deleted without tombstones for those records, as earlier versions of Highwater did.
+ * After compaction, Apache Kafka would treat the leftovers as part of the next group with the same
+ * id, and fail to load the partition.
  */
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'

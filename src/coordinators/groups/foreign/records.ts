@@ -1,6 +1,6 @@
 /**
- * The records of consumer, share and streams groups, as far as the removal of leftovers must know
- * them: only their keys.
+ * The record keys of consumer, share and streams groups. The removal of leftover records
+ * (`leftovers.ts`) needs only the keys, not the values.
  *
  * Key: int16 type, the group id, and for some types a second string. The types are those of Apache
  * Kafka 4.4 (the schemas in kafka-group-coordinator).

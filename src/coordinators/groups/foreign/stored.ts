@@ -1,4 +1,7 @@
-/** Which records of foreign groups the log holds, and how they are deleted. */
+/**
+ * Tracks which records of consumer, share and streams groups ("foreign" groups) the log holds, and
+ * writes the tombstones that delete those records.
+ */
 import type { LoggedRecord } from '../../runtime/index.ts'
 import type { GroupsState, GroupStep } from '../kind.ts'
 import { readKey } from '../records.ts'

@@ -1,6 +1,6 @@
 /**
- * Decodes the records of consumer, share and streams groups for people, as they are stored. It has
- * an entry of its own, so that a node does not load it.
+ * Decodes the stored records of consumer, share and streams groups for display. This folder is a
+ * separate entry point, so that a node does not load it with the coordinator.
  */
 import { layouts as consumer } from '../consumer/records.ts'
 import { readGroupKey, readSubjectKey } from '../epochs/records.ts'

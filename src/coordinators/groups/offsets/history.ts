@@ -1,9 +1,10 @@
 /**
- * Keeps a committed offset from hiding the records that a partition gets after it has lost others:
- * see `../../runtime/histories.ts`.
+ * Checks committed offsets against their partitions' logs. After a partition has lost records, new
+ * records reuse their offsets, and an old committed offset would make the group skip the new
+ * records. See `../../runtime/histories.ts`.
  *
- * The leader epoch that a client commits is only a hint for this. Many clients send none, and nobody
- * checks that it belongs to the offset.
+ * The leader epoch that a client commits is only a hint for this check. Many clients send no epoch,
+ * and nothing verifies that the epoch belongs to the offset.
  */
 import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
@@ -21,7 +22,7 @@ const LEADER_WAIT_MS = 20_000
 /** Who has been given the cut in place of a stored offset. A consumer outranks a tool. */
 const rewoundFor = new WeakMap<StoredOffset, 'consumer' | 'tool'>()
 
-/** The log tells of each once, however often a consumer gets it without a leader's word. */
+/** Offsets that a consumer got without a leader's confirmation. Each offset is logged only once. */
 const unchecked = new WeakSet<StoredOffset>()
 
 /** An offset as a client commits it. `leaderEpoch` is that of the record before it, or -1. */
@@ -178,7 +179,7 @@ export async function findCuts(
   const verdicts = claims.map(async (claim) => {
     const { topicId, offset, leaderEpoch, historyEpoch = NO_HISTORY } = claim.stored
     const id = { topicId, partition: claim.partition }
-    // A leader that has lost power stays in the metadata for a while, so a consumer needs its word.
+    // A leader that has lost power stays in the metadata for a while, so for a consumer, always ask it.
     if (!mayConsume && histories.epochOf(id) <= historyEpoch) return true
     const known = mayConsume ? undefined : histories.recallEndOf(id, historyEpoch)
     const end = known ?? (await histories.endOf(id, historyEpoch))

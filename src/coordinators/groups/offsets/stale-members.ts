@@ -1,10 +1,11 @@
 /**
- * Reaches the consumers that have lived through a loss of records. They keep their positions in
- * memory, so they never ask for the offsets that `history.ts` moves back, and their next commit would
- * erase the evidence.
+ * Makes running consumers fetch their offsets again after a partition has lost records. Consumers
+ * keep their positions in memory, so they never ask for the offsets that `history.ts` moves back,
+ * and their next commit would overwrite the stored offset that reveals the loss.
  *
- * When a committed offset turns out to lie beyond a cut, the coordinator removes the group's members,
- * as if their sessions had ended. A rebalance would not do: members commit during it, and keep the
+ * When a committed offset turns out to lie beyond the point where the log was truncated (the
+ * "cut"), the coordinator removes the group's members, as if their sessions had expired. A
+ * rebalance would not be enough: members commit during a rebalance, and keep their positions in the
  * partitions that stay with them. After UNKNOWN_MEMBER_ID every client drops its positions, joins
  * again and fetches the offsets.
  */

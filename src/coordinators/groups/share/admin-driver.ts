@@ -1,6 +1,6 @@
 /**
- * AlterShareGroupOffsets, DeleteShareGroupOffsets, and DeleteGroups for a share group. All need a
- * group without members. One that has failed halfway can be repeated.
+ * AlterShareGroupOffsets, DeleteShareGroupOffsets, and DeleteGroups for a share group. All three
+ * require a group without members. A request that has failed halfway can be repeated.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`alterShareGroupOffsets`,
  * `sharePartitionsEligibleForOffsetDeletion`, `shareGroupBuildPartitionDeleteRequest`).

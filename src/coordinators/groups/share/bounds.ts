@@ -1,9 +1,11 @@
 /**
- * What keeps share groups from piling up. Apache Kafka keeps them all for ever (KAFKA-19016).
+ * Expires unused share groups, and limits their number. Apache Kafka keeps all share groups for
+ * ever (KAFKA-19016).
  *
- * A group that has offsets is a queue, and no age makes it safe to forget one: made again, it would
- * begin at the end and skip the jobs that have waited, or at the start and repeat those that are
- * done. So only a group without offsets expires, and a broker limits the number of the others.
+ * A group that has offsets is a queue, and deleting it is unsafe at any age. If the group were
+ * created again, it would begin at the end and skip the waiting jobs, or begin at the start and
+ * repeat the finished jobs. So only a group without offsets expires, and a broker limits how many
+ * share groups it coordinates.
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import { appendTarget } from '../epochs/target.ts'

@@ -1,7 +1,8 @@
 /**
- * Where a group starts in the partitions that it meets for the first time. That is decided when a
- * member subscribes, and stored in one batch with its subscription. So no failover can make it later.
- * Apache Kafka leaves it to the first fetch, and with `latest` skips what is produced until then.
+ * Chooses a share group's start offset in each partition that is new to the group. The start is
+ * chosen when a member subscribes, and is stored in one batch with the subscription, so a failover
+ * cannot move it forward. Apache Kafka chooses the start at the first fetch, and with `latest`
+ * skips the records that are produced until then.
  */
 import { INT64_MAX } from '../../../base/index.ts'
 import { shareOffsetReset } from '../../../metadata/index.ts'

@@ -1,6 +1,6 @@
 /**
  * ShareGroupHeartbeat: a member joins, stays or leaves, and learns its partitions. Several members
- * may have the same partition, so each takes its target at once.
+ * may have the same partition, so each member gets its target assignment at once.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`shareGroupHeartbeat`).
  */

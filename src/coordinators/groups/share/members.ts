@@ -1,4 +1,4 @@
-/** How members leave, and what their coming and going does to the group's epoch. */
+/** Removes members from a share group, and raises the group epoch when the membership changes. */
 import { groupHash } from '../assignment/hash.ts'
 import { RECONNECT_MS } from '../epochs/disconnects.ts'
 import type { Connection } from '../epochs/disconnects.ts'

@@ -2,7 +2,7 @@
  * The records of share groups in `__consumer_offsets`, byte for byte as Apache Kafka 4.3 writes
  * them (GroupCoordinatorRecordHelpers). Keys and targets have the layouts of
  * `../epochs/records.ts`. While partitions wait for their state, the state partition metadata also
- * has a tagged field of our own: where they start.
+ * has a tagged field of our own: the start offsets of those partitions.
  */
 import type { Uuid } from '../../../base/index.ts'
 import {

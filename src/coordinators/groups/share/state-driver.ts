@@ -1,6 +1,6 @@
 /**
- * Has the share coordinator make or delete the state of a group, and keeps the state partition
- * metadata in step.
+ * Asks the share coordinator to create or delete the state of a share group, and updates the
+ * group's state partition metadata to match.
  */
 import type { Uuid } from '../../../base/index.ts'
 import { SHARE_STATE_TOPIC } from '../../../metadata/index.ts'

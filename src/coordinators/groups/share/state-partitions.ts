@@ -1,7 +1,8 @@
 /**
  * Changes of a group's state partition metadata: its record of the partitions that have state at
- * the share coordinator. An entry is written before the state is made, and goes after the state has
- * gone. So whatever fails in between, the state partition metadata knows all state of the group.
+ * the share coordinator. An entry is written before the partition's state is created, and is
+ * removed after that state is deleted. So even after a failure in between, the metadata lists every
+ * partition in which the group has state.
  */
 import { partitionKey } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'

@@ -3,9 +3,10 @@
  * Heartbeats start it, so it resumes by itself after a failure or under a new coordinator, and an
  * empty group costs nothing.
  *
- * It initializes the partitions that wait for state. If there are none, it checks that the others
- * still have theirs. A power cut without flushes, or the deletion of `__share_group_state`, can
- * take it away, and their leaders would then refuse the group for ever.
+ * The sync initializes the partitions that wait for state. If no partition waits, it checks that
+ * the initialized partitions still have their state. A power cut without flushes, or the deletion
+ * of `__share_group_state`, can destroy that state, and the partitions' leaders would then refuse
+ * the group for ever.
  */
 import { partitionName, retryDelayMs } from '../../../base/index.ts'
 import { contain } from '../../../io/index.ts'

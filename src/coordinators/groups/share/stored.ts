@@ -1,4 +1,4 @@
-/** The share groups of one partition, and what their records mean. */
+/** The share groups of one `__consumer_offsets` partition, and how each record changes them. */
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import type { Connection } from '../epochs/disconnects.ts'

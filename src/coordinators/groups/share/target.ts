@@ -1,4 +1,6 @@
-/** When a share group gets a new target, and from which partitions. */
+/**
+ * Decides when a share group gets a new target assignment, and which partitions can be assigned.
+ */
 import { assignSimple } from '../assignment/simple.ts'
 import { appendTarget, targetDueInMs } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'

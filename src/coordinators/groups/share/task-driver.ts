@@ -1,6 +1,7 @@
 /**
- * A task is work for one group that takes several steps, with calls to other brokers in between.
- * A group's tasks run one after the other, so that none undoes the calls of another.
+ * Runs the tasks of a share group. A task is an operation on one group that takes several steps,
+ * with calls to other brokers in between. A group's tasks run one after the other, so that no task
+ * undoes the calls of another task.
  */
 import { TimeSlice } from '../../../io/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'

@@ -1,4 +1,4 @@
-/** What a member is told in the answer to its heartbeat. */
+/** Builds the response to a StreamsGroupHeartbeat. */
 import { present } from '../../../base/index.ts'
 import type { StreamsGroupHeartbeatResponse } from '../../../protocol/index.ts'
 import type { Draft } from '../../../wire/index.ts'

@@ -1,6 +1,8 @@
 /**
- * For interactive queries: where each partition's stores can be asked. Rules:
- * org.apache.kafka.coordinator.group.streams.topics.EndpointToPartitionsManager.
+ * Tells the members of a streams group which endpoint serves interactive queries for the state
+ * stores of each partition.
+ *
+ * Rules: org.apache.kafka.coordinator.group.streams.topics.EndpointToPartitionsManager.
  */
 import { crc32c } from '../../../base/index.ts'
 import type { StreamsGroupHeartbeatResponse } from '../../../protocol/index.ts'

@@ -1,6 +1,7 @@
 /**
- * One streams group: what its records say, and the indexes that keep a heartbeat from looking at
- * the members of other processes. Only `stored.ts` calls the methods that change it.
+ * The in-memory state of one streams group: the contents of its records, and indexes that let a
+ * heartbeat avoid a scan of the members of other processes. Only `stored.ts` calls the methods that
+ * change the group.
  */
 import { includes } from '../assignment/assignment.ts'
 import type { Connection } from '../epochs/disconnects.ts'

@@ -1,9 +1,10 @@
 /**
  * StreamsGroupHeartbeat: with this one request a stream thread joins, stays, learns its tasks,
- * confirms that it has given some up, and leaves (KIP-1071).
+ * confirms that it has revoked tasks, and leaves (KIP-1071).
  *
- * A heartbeat's records share a batch if they fit, because Apache Kafka cannot serve a member of
- * which the log has only the profile. In a stable group a heartbeat writes none.
+ * A heartbeat's records share a batch if they fit, because Apache Kafka cannot serve a member if
+ * the log holds only that member's metadata record (its profile). In a stable group a heartbeat
+ * writes no records.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`streamsGroupHeartbeat`).
  */

@@ -1,6 +1,8 @@
 /**
- * Members come, change and go. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
- * (`replaceStreamsMember`, `streamsGroupFenceMember`, `streamsGroupStaticMemberGroupLeave`).
+ * Adds, updates and removes the members of a streams group.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`replaceStreamsMember`,
+ * `streamsGroupFenceMember`, `streamsGroupStaticMemberGroupLeave`).
  */
 import { assert, present } from '../../../base/index.ts'
 import { AWAY } from '../epochs/members.ts'

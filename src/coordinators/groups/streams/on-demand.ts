@@ -1,6 +1,6 @@
 /**
- * Stands for the streams kind. A node imports the rest of this folder only when it meets the first
- * record or request of a streams group.
+ * A placeholder that loads the streams kind of group on demand. A node imports the rest of this
+ * folder only when it meets the first record or request of a streams group.
  */
 import type { GroupKind, GroupRequest } from '../kind.ts'
 import type { streamsKind } from './kind.ts'

@@ -1,9 +1,10 @@
 /**
- * Moves one member towards its target. It first gives up what it must, and keeps its epoch until it
- * says that it has. Then it takes the target's epoch, and each task as soon as that is free.
+ * Moves one member of a streams group towards its target assignment. The member first revokes the
+ * tasks that are not in its target, and keeps its epoch until it confirms the revocation. Then it
+ * gets the target's epoch, and each new task as soon as that task is free.
  *
  * A task is active at one member at most. The members of one process share a state directory, so
- * only one of them may have a task, in whatever role. A task that changes its role at the same
+ * only one of them may have a given task, in any role. A task that changes its role at the same
  * member does so in one answer, so that the member keeps the task's stores.
  *
  * Rules: org.apache.kafka.coordinator.group.streams.CurrentAssignmentBuilder.

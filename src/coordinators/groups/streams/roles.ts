@@ -1,4 +1,4 @@
-/** A member's tasks in their three roles. */
+/** The tasks of a streams group's member, by role: active, standby and warm-up. */
 import { assignmentOf, isSame, NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 

@@ -1,4 +1,7 @@
-/** A group's topology, and what it comes to with the cluster's present topics. */
+/**
+ * A streams group's stored topology, with a cache of the tasks and internal topics that result from
+ * it and from the cluster's current topics.
+ */
 import { someOf } from '../../../base/index.ts'
 import { isRestoring } from '../../../metadata/index.ts'
 import type { MetadataImage } from '../../../metadata/index.ts'

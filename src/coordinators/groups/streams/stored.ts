@@ -1,4 +1,4 @@
-/** The streams groups of one partition, and what their records mean. */
+/** The streams groups of one `__consumer_offsets` partition, and how each record changes them. */
 import { StoredGroups } from '../epochs/stored.ts'
 import type { RecordRules } from '../epochs/stored.ts'
 import type { GroupStep } from '../kind.ts'

@@ -1,7 +1,8 @@
 /**
- * Keeps the group epoch and the target up to date. Rules:
- * org.apache.kafka.coordinator.group.GroupMetadataManager (`maybeUpdateStreamsTargetAssignment`,
- * `computeDelayedTargetAssignment`).
+ * Keeps a streams group's epoch and target assignment up to date.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
+ * (`maybeUpdateStreamsTargetAssignment`, `computeDelayedTargetAssignment`).
  */
 import { assert } from '../../../base/index.ts'
 import { targetDueInMs } from '../epochs/target.ts'

@@ -1,6 +1,7 @@
 /**
- * Which topology a group has after a join. Apache Kafka always keeps that of the first member. Then
- * an application whose internal topics cannot be created could not even lower their replicas.
+ * Decides which topology a streams group has after a member joins. Apache Kafka always keeps the
+ * topology of the first member. Under that rule, an application whose internal topics cannot be
+ * created could not even lower their replication factor.
  */
 import { present, someOf } from '../../../base/index.ts'
 import { refusal } from '../epochs/members.ts'

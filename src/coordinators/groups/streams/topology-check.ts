@@ -1,5 +1,5 @@
 /**
- * What is wrong with a member's topology, whatever topics the cluster has.
+ * Validates a member's topology, independently of the topics that the cluster has.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupCoordinatorService. Apache Kafka finds a loop only
  * once the source topics exist, when it has stored the topology, and has no limits.

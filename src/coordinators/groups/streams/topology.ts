@@ -1,7 +1,7 @@
 /**
- * From the topology of a Kafka Streams application, and the cluster's topics, to its tasks and its
- * internal topics. The partition counts must be those that Apache Kafka decides: either server
- * stops an application whose existing topics have other counts than it expects.
+ * Derives the tasks and the internal topics of a Kafka Streams application from its topology and
+ * the cluster's topics. The partition counts must equal those that Apache Kafka computes, because
+ * both servers stop an application whose existing topics have unexpected partition counts.
  *
  * Rules: org.apache.kafka.coordinator.group.streams.topics.InternalTopicManager, KIP-1071.
  */

@@ -1,6 +1,6 @@
 /**
- * Whether a StreamsGroupHeartbeat is accepted, as far as `epochs/members.ts` does not say. Nothing
- * here changes anything, so a refused request leaves no trace.
+ * Validates a StreamsGroupHeartbeat, beyond the checks in `epochs/members.ts`. No function here
+ * changes any state, so a refused request leaves no trace.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupCoordinatorService
  * (`throwIfStreamsGroupHeartbeatRequestIsInvalid`).
