@@ -161,13 +161,20 @@ describe('a prepared restore', () => {
     const id = await cluster.prepare()
     const [io, reader, nodes] = await cluster.scene.world.run(() => cluster.open(1))
     const damaged = Object.assign(reader, {
-      verify: () => Promise.resolve({ problems: [{ message: 'A pack is damaged' }] }),
+      verify: () =>
+        Promise.resolve({
+          problems: [
+            { code: 'GAP', message: 'Records have expired' },
+            { code: 'DAMAGED', message: 'A pack is damaged' },
+            { code: 'HOLE', message: 'Records are unreadable' },
+          ],
+        }),
     })
     const before = cluster.namesIn(1)
     const options = { clusterId: id, oldData: 'delete', startedIds: [], onNote() {} } as const
     await expect(
       cluster.scene.world.run(() => restorePrepared(io, damaged, nodes, options)),
-    ).rejects.toThrow('is not whole: A pack is damaged')
+    ).rejects.toThrow('is not whole: A pack is damaged; Records are unreadable.')
     expect(cluster.namesIn(1)).toEqual(before)
 
     await cluster.restore(1, id, { oldData: 'delete' })
