@@ -1,5 +1,5 @@
 /**
- * Validates the application's arguments. An unknown option is rejected, because a misspelt one
+ * Validates the application's arguments. An unknown option is rejected, because a misspelt option
  * could lose or repeat jobs.
  */
 import { types } from 'node:util'

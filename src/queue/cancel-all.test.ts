@@ -271,7 +271,7 @@ test.for([0, 1])(
 )
 
 test(
-  'the cancel of an own id neither waits for that of a generated id, nor fails with any other',
+  'the cancel of a custom id neither waits for that of a generated id, nor fails with any other',
   inWorld(async (world) => {
     const queue = await world.open<string>('q')
     const [, , generated = ''] = await fill(queue)

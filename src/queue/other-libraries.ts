@@ -1,4 +1,7 @@
-/** What code that was written for BullMQ, Bull or pg-boss passes and reads, and what we have instead. */
+/**
+ * The options and properties that code written for BullMQ, Bull or pg-boss uses, and what this
+ * queue offers in their place.
+ */
 
 /** Their options, and ours of the same purpose. */
 const OPTIONS = new Map([

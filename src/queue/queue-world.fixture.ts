@@ -1,4 +1,4 @@
-/** Queues on one simulated node. Its users have the password `secret`, and no rights at first. */
+/** Queues on one simulated node. Its users have the password `secret`, and at first no ACLs. */
 import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { SecuredWorld } from '../../test/harness/rights/secured-world.ts'
 import { ClusterClient } from '../client/index.ts'

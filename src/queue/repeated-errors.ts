@@ -1,4 +1,7 @@
-/** Keeps a lasting fault from flooding `onError`: each of a worker's loops meets it at every retry. */
+/**
+ * Limits how often a lasting fault is reported to `onError`. Without the limit, each of a worker's
+ * loops would report the fault at every retry.
+ */
 import { KafkaError } from '../client/index.ts'
 import type { Clock } from '../io/index.ts'
 import type { QueueError } from './errors.ts'

@@ -9,8 +9,8 @@ const HOUR = { delayMs: 3_600_000 }
 const HEADERS = [{ key: 'tenant', value: Buffer.from('north') }]
 
 test.for([
-  ['an own id', 'a', true],
-  ['an own id', 'a', false],
+  ['a custom id', 'a', true],
+  ['a custom id', 'a', false],
   ['a generated id', undefined, true],
   ['a generated id', undefined, false],
 ] as const)(
@@ -125,7 +125,7 @@ test(
 )
 
 test(
-  "without a worker, runNow needs a worker's rights",
+  "without a worker, runNow needs a worker's permissions",
   inWorld(async (world) => {
     await (await world.open('q')).add('', { id: 'a', ...HOUR })
     const manager = await openAsManager(world)

@@ -1,5 +1,5 @@
 /**
- * Own ids, cancelling, pausing, schedules and dead letters, with several programs that may crash.
+ * Custom ids, cancelling, pausing, schedules and dead letters, with several programs that may crash.
  *
  * @module-tag ci
  */
@@ -66,7 +66,7 @@ function crashAfter(method: 'add' | 'requeue', kill: () => void): Promise<void> 
   return promise
 }
 
-describe('own ids', () => {
+describe('custom job ids', () => {
   it(
     'send no more requests to a slow cluster when many calls wait than when one does',
     inWorld(async (world) => {
@@ -204,7 +204,7 @@ describe('cancel', () => {
   )
 
   it(
-    'frees an own id, and lets no earlier duplicate take the place of the job',
+    'frees a custom id, and lets no earlier duplicate take the place of the job',
     inWorld(async (world) => {
       const queue = await world.open<string>('q')
       const { client, kill } = world.program()
@@ -443,7 +443,7 @@ describe('dead letters', () => {
   )
 
   it(
-    'run again each time they are retried, also with an own id',
+    'run again each time they are retried, also with a custom id',
     { tags: 'ci' },
     inWorld(async (world) => {
       const queue = await world.open<string>('q')
@@ -497,7 +497,7 @@ it(
 )
 
 it(
-  'a program without rights for the shared state goes on working, and is told what it cannot do',
+  'a program without permissions for the shared state goes on working, and is told what it cannot do',
   { tags: 'ci' },
   inWorld(async (world) => {
     const admin = await world.open<string>('q')

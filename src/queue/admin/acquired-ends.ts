@@ -1,7 +1,10 @@
 /**
- * Until its first pause or cancellation, a queue's workers start a job without a claim, and tell nobody.
- * Before `cancel` may take a record for waiting, the shared state must include those starts too.
- * That is established once for each partition.
+ * Establishes, for `cancel`, up to which offset workers have acquired each partition's records.
+ *
+ * Until a queue is first paused or a job is cancelled, workers start jobs that have no claim
+ * without recording those starts. Before `cancel` may treat a record as waiting, the acquired
+ * offsets in the shared state must cover those earlier starts too. This is established once for
+ * each partition.
  */
 import { findGroup } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -16,7 +19,10 @@ const REGISTRATION_MS = REFRESH_INTERVAL_MS + 1_000
 const TIMEOUT_MS = 20_000
 const POLL_MS = 250
 
-/** The copies for which it is not established yet. No worker acquires a delayed one. */
+/**
+ * The copies in partitions whose acquired end is not established yet. Delayed copies are left out,
+ * because no worker acquires them.
+ */
 export function unprovenOf(shared: SharedState, copies: readonly StoredJob[]): StoredJob[] {
   const { layout, loaded } = shared
   return copies.filter(
@@ -27,8 +33,8 @@ export function unprovenOf(shared: SharedState, copies: readonly StoredJob[]): S
 }
 
 /**
- * Returns the copies in those partitions for which that has failed. Call it when the group's members
- * have registered. Throws QueueError and the client's errors.
+ * Returns the copies in the partitions whose acquired end could not be established. Call it when
+ * the group's members have registered. Throws QueueError and the client's errors.
  *
  * @param checkingSinceMs a time at which the state had `checksAllJobs`
  */

@@ -1,6 +1,7 @@
 /**
- * Cancels all waiting and delayed jobs. One commit decides that, with a mark for each partition
- * (state/emptying.ts). What remains to be done is in clear-marked.ts, and workers finish it.
+ * Cancels all waiting and delayed jobs. One commit to the shared state decides the cancellation, by
+ * storing a mark at the end of each partition (state/emptying.ts). The cleanup is in
+ * clear-marked.ts, and workers finish it if the caller does not.
  */
 import { partitionName, present } from '../../base/index.ts'
 import { checkTopicRights } from '../../client/admin/index.ts'

@@ -79,7 +79,7 @@ async function declareTopic(
   }
 }
 
-/** Whoever asks another team for the topics has no rights on them yet. */
+/** A user who asks another team to create the topics has no permissions on them yet. */
 function nullIfDenied(error: unknown): null {
   if (error instanceof KafkaError && error.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED)
     return null

@@ -1,7 +1,7 @@
 /**
- * Removes a queue's finished, cancelled and deleted jobs from the brokers' disks. A log deletes only
- * its start, so the jobs that wait are first copied forward. A worker without a handler does that by
- * the rules of any worker, and so an interruption loses nothing.
+ * Removes a queue's finished, cancelled and deleted jobs from the brokers' disks. A log can only
+ * delete records from its start, so the waiting jobs are first copied to the end. A worker without
+ * a handler copies them, and follows the same rules as any worker, so an interruption loses no job.
  */
 import { partitionName } from '../../base/index.ts'
 import { checkTopicRights, deletesRecords, eraseTopics, trim } from '../../client/admin/index.ts'

@@ -1,4 +1,7 @@
-/** Looks through a queue's lists for a job that has no row. Throws QueueError and the client's errors. */
+/**
+ * Searches a queue's delayed jobs, waiting jobs and dead letters for a job that has no row in the
+ * shared state. Throws QueueError and the client's errors.
+ */
 import type { ClusterClient } from '../../client/index.ts'
 import type { JobStatus } from '../api.ts'
 import type { StoredJob } from '../storage/backlog.ts'
@@ -15,7 +18,7 @@ export async function findListedJob(
   id: string,
   signal: AbortSignal,
 ): Promise<JobStatus | null> {
-  // A job with an own id has its row while it waits. In this order, one that moves on is not missed.
+  // A waiting job with a custom id has a row. This order finds a job that moves during the search.
   const states = isGeneratedId(id) ? (['delayed', 'waiting', 'dead'] as const) : (['dead'] as const)
   for (const state of states) {
     const list: AsyncIterable<Pick<StoredJob, 'job' | 'timestampMs'>> =

@@ -1,7 +1,8 @@
 /**
- * Finds the jobs that have a chosen id but no row: those of a failed `add`, and of other producers.
- * Only the topics know them, so this avoids reading the same records for each `cancel`. Workers
- * give rows to the first kind, and note in the shared state how far all jobs have one.
+ * Finds the jobs that have a custom id but no row in the shared state: the jobs of a failed `add`,
+ * and the jobs of other Kafka producers. Only a scan of the topics finds such jobs, so the results
+ * are cached, and each `cancel` need not read the same records again. Workers create rows for the
+ * jobs of a failed `add`, and record in the shared state up to which offset every job has its row.
  */
 import { partitionName } from '../../base/index.ts'
 import { withRetries } from '../../client/index.ts'

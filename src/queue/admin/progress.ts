@@ -1,4 +1,7 @@
-/** The totals from which the console takes a queue's rates. Throws QueueError and the client's errors. */
+/**
+ * The totals from which the console computes a queue's rates. Throws QueueError and the client's
+ * errors.
+ */
 import { partitionName } from '../../base/index.ts'
 import { groupLag, unreadRecords } from '../../client/admin/index.ts'
 import type { PartitionLag } from '../../client/admin/index.ts'

@@ -1,4 +1,7 @@
-/** A restored topic has a new id, but the shared state names the records of cancelled jobs by the old one. */
+/**
+ * Updates a queue's shared state after a restore. A restored topic has a new topic id, but the
+ * shared state identifies the records of cancelled jobs by the old topic id.
+ */
 import { slices } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { discardKey } from '../state/machine.ts'

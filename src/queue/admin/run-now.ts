@@ -1,7 +1,8 @@
 /**
- * Ends the delay of jobs. Only the mover that has a job's level may take it out, so the call asks for
- * that, and the job never has two records that wait. A level is read in order, so the jobs before it
- * leave too, and enter a level for the rest of their delay.
+ * Implements `runNow`, which ends the delay of jobs. Only the mover (worker/delay-mover.ts) that
+ * consumes a job's delay level may take the job out of that level. So `runNow` asks that mover, and
+ * the job never has two waiting records. A level is read in order, so the jobs ahead of the
+ * requested job leave the level too, and are written to a level for the rest of their delay.
  */
 import { partitionName, present, slices } from '../../base/index.ts'
 import { checkTopicRights, findGroup } from '../../client/admin/index.ts'

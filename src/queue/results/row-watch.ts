@@ -1,4 +1,7 @@
-/** Waits for jobs to end, in the program's copy of the shared state. It does nothing while nobody waits. */
+/**
+ * Waits for jobs to end, by watching their rows in this program's copy of the shared state. It does
+ * no work while no caller waits.
+ */
 import { repeat, unlessAborted } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Row } from '../state/row-table.ts'

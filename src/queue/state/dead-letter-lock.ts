@@ -1,8 +1,8 @@
 /**
  * A distributed lock that lets only one caller at a time retry or delete dead letters. It is a
- * lease in the queue's "shared state", a replicated state machine on a topic (machine.ts). There it
- * is stored as `deadLetterLock`, and the commands `lockDeadLetters`, `renewDeadLetterLock` and `unlockDeadLetters`
- * acquire, renew and release it. Its `version` changes with each renewal.
+ * lease in the queue's "shared state", a replicated state machine on a topic (machine.ts). The lock
+ * is stored as `deadLetterLock`, and the commands `lockDeadLetters`, `renewDeadLetterLock` and
+ * `unlockDeadLetters` acquire, renew and release it. Its `version` changes with each renewal.
  */
 import { randomUuid } from '../../base/index.ts'
 import { repeat } from '../../io/index.ts'

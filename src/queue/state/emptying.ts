@@ -1,6 +1,7 @@
 /**
- * Which jobs `cancelAll` has cancelled. It marks the end of each partition, and a job is cancelled if
- * its record, or the one from which that was copied, lies below a mark.
+ * Decides which jobs `cancelAll` has cancelled. `cancelAll` stores a mark at the end of each
+ * partition. A job is cancelled if its record lies below a mark, or if the record in which the job
+ * began to wait does.
  */
 import type { JobRecord, Place } from '../storage/job-record.ts'
 import type { QueueState } from './machine.ts'

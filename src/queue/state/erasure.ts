@@ -1,4 +1,7 @@
-/** What the workers and `erase` (admin/erase.ts) must agree on. */
+/**
+ * Decides which records have content that an erasure removes, and strips that content from their
+ * copies. The workers and `erase` (admin/erase.ts) must apply the same rules.
+ */
 import type { JobRecord } from '../storage/job-record.ts'
 import { originalOf } from './lost-jobs.ts'
 import { discardKey } from './machine.ts'

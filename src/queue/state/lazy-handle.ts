@@ -1,4 +1,7 @@
-/** How a queue holds a replicated log, and translates its errors. */
+/**
+ * Opens a queue's replicated log or state machine lazily, and maps the log's error codes to the
+ * codes of QueueError.
+ */
 import type { ClusterClient } from '../../client/index.ts'
 import { within } from '../../io/index.ts'
 import type { LogError } from '../../replicated/client/index.ts'

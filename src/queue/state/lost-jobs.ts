@@ -1,7 +1,9 @@
 /**
- * Keeps an id from hiding jobs after its own job is gone, as after a restore, an unclean election or
- * the deletion of a topic. A duplicate is dropped only if the job that holds its id has ended, or is
- * found in the topics. Otherwise it is written again with that job's claim, and so becomes that job.
+ * Replaces a lost job with one of its duplicates. A job can be lost while the shared state still
+ * holds its id, as after a restore, an unclean election or the deletion of a topic. Every later job
+ * with that id would then be dropped as a duplicate. So a duplicate is dropped only if the original
+ * job has ended, or is found in the topics. Otherwise the duplicate is written again with the
+ * original's claim, and takes the original's place.
  */
 import { assert } from '../../base/index.ts'
 import { ClaimIndex } from '../storage/claim-index.ts'

@@ -1,4 +1,4 @@
-/** Tells the queue's workers from other clients in its share group. */
+/** Distinguishes the queue's workers from other clients in the queue's share group. */
 import { findGroup } from '../../client/admin/index.ts'
 import type { GroupDescription } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

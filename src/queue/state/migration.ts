@@ -1,7 +1,8 @@
 /**
- * The jobs that version 1 of the shared state knows have no rows. A migration has three steps, each of
- * which any program may repeat: it notes that a backfill is needed, upgrades the state (both in
- * shared-state.ts), and gives the jobs in the topics their rows. Until then, readers search the topics.
+ * Migrates the shared state from version 1, in which jobs have no rows. The migration has three
+ * steps, and any program may repeat each step: record that a backfill is needed, upgrade the state
+ * (both in shared-state.ts), and create rows for the jobs in the topics. Until the last step is
+ * done, readers search the topics for jobs.
  */
 import { findUnacquiredRanges } from '../admin/cancel.ts'
 import { readJobs } from '../storage/backlog.ts'

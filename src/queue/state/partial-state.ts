@@ -1,7 +1,8 @@
 /**
- * A read-only copy of the shared state, without the rows that counts and lists do not
- * need. Only changes with the same id can make a job a duplicate, or cancel it. So an own id that
- * occurs just once in the snapshot and the log after it is left out, but for 4 bytes of its hash.
+ * A read-only copy of the shared state that omits the rows which are not needed to count or list
+ * jobs. Only a second change with the same id can make a job a duplicate, or cancel it. So if a
+ * custom job id occurs only once in the snapshot and the log after it, its row is omitted, and only
+ * 4 bytes of the id's hash are kept.
  */
 import { assert } from '../../base/index.ts'
 import type { LogRecord, ReplicatedLog } from '../../replicated/client/index.ts'

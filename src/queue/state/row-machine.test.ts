@@ -78,7 +78,7 @@ it('rows outlast a snapshot and the removal of others, and those of vanished job
   expect([state.rows.size, statusOf('later')]).toEqual([1, 'waiting'])
 })
 
-it('the row of an own id stays for its whole window, and that of a due time only for a day', () => {
+it('the row of a custom id stays for its whole window, and that of a due time only for a day', () => {
   const { take, record, statusOf } = newMachine()
   const forWeek = (id: string, key: string): JobRef => ({
     id,

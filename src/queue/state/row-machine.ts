@@ -1,6 +1,6 @@
 /**
- * The commands of the shared state that concern rows, of which each job with a claim has one (rows.ts).
- * The others are in machine.ts.
+ * The commands of the shared state that read or change rows. Each job with a claim has one row
+ * (rows.ts). The other commands are in machine.ts.
  */
 import { present } from '../../base/index.ts'
 import * as common from './machine.ts'

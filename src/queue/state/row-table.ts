@@ -1,6 +1,6 @@
 /**
- * A hash table of rows of 64 bytes, outside the JavaScript heap. A key is kept as 96 bits of its
- * SHA-256, so its length costs nothing. The pages are also the table's form in a snapshot.
+ * A hash table of rows of 64 bytes, outside the JavaScript heap. A key is stored as 96 bits of its
+ * SHA-256, so a long key takes no extra memory. A snapshot stores the table's pages as they are.
  */
 import { assert, present } from '../../base/index.ts'
 import { sha256Of } from '../../security/index.ts'

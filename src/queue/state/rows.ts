@@ -1,9 +1,11 @@
 /**
- * How a job with a claim gets, finds and loses its row. Stored commands are replayed by these rules,
- * so a change of their effect needs a new version of the shared state.
+ * Creates, finds and removes rows. A row is the shared state's entry for a job with a claim, and
+ * says whether the job waits, runs or has ended. Stored commands are replayed by these rules, so a
+ * change of their effect needs a new version of the shared state.
  *
- * The newest job of a key is its holder, and has the row under that key. Duplicates and earlier jobs
- * have theirs under the key and their token. So a job is judged once, however often it is seen.
+ * The newest job with a deduplication key is the key's *holder*, and its row is stored under that
+ * key. The rows of duplicates and of earlier jobs are stored under the key and the job's token. So
+ * whether a job is a duplicate is decided once, however many copies of the job are seen.
  */
 import { assert } from '../../base/index.ts'
 import { holdsIdWhileWaiting, isGeneratedId } from '../storage/job-record.ts'

@@ -2,9 +2,9 @@
  * Adds the jobs of a queue's schedules. Every worker runs a scheduler.
  *
  * Schedules are kept in the queue's shared state, a replicated state machine (machine.ts). A worker
- * reserves a schedule's due time there, writes the job, and then advances the schedule. If it dies
- * in between, another writes the job again. Both jobs have the same deduplication key, so only one
- * runs.
+ * reserves a schedule's due time there, writes the job, and then advances the schedule. If the
+ * worker dies in between, another worker writes the job again. Both jobs have the same
+ * deduplication key, so only one runs.
  */
 import { Wakeup } from '../../io/index.ts'
 import { newScheduledJob } from '../storage/job-record.ts'

@@ -1,4 +1,7 @@
-/** Makes a queue a named reader of the replicated log in its option `topic`, so that trimming waits. */
+/**
+ * Registers a queue as a named reader of a replicated log, if the queue's option `topic` names such
+ * a log. The log then does not trim records that the queue has not finished.
+ */
 import { STATE_SUFFIX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { groupOffsets, visibleTopics } from '../../client/admin/index.ts'

@@ -111,7 +111,7 @@ it('a paused queue starts no job, and a repeated beginCancel does not reopen a c
   expect(take(state, 0, ...jobs)).toEqual(['drop'])
 })
 
-it('the due time of a cancelled job stays taken, unlike an own id', () => {
+it('the due time of a cancelled job stays taken, unlike a custom id', () => {
   const state = initialState()
   const dueTime = (token: number): JobRef => ({ ...jobWith('schedule s@0', token), id: 's@0' })
   const jobs = [dueTime(1), jobWith('own', 1)]

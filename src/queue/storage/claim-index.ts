@@ -1,6 +1,7 @@
 /**
- * Finds out whether the topics still hold a job with a claim. It reads only until it has found the
- * job, and each record once in a leader epoch, within which a log loses only its start.
+ * Finds out whether the topics still hold a record of a job with a claim. A search reads only until
+ * it has found the job. Each record is read at most once per leader epoch, because within one epoch
+ * a log can lose records only at its start.
  */
 import { crc32c, partitionName } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

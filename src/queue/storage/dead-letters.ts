@@ -1,6 +1,6 @@
 /**
- * Reads, retries and deletes a queue's dead letters. The dead-letter topic holds exactly those that
- * are neither retried nor deleted, so no other state is needed.
+ * Reads, retries and deletes a queue's dead letters. The dead-letter topic holds exactly the dead
+ * letters that are neither retried nor deleted, so no other state is needed.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

@@ -1,7 +1,8 @@
 /**
- * The history of a queue's jobs: a record for each attempt that has ended, and each cancellation.
- * Its key is the job's id, and its value a {@link HistoryEntry} as JSON. The topic's retention
- * deletes it. Ids are reused, so a worker names the job in a header: see {@link EntryOwner}.
+ * The history of a queue's jobs: a record for each attempt that has ended, and each cancellation. A
+ * record's key is the job's id, and its value is a {@link HistoryEntry} as JSON. The topic's
+ * retention deletes old records. Ids are reused, so a header identifies the job to which an entry
+ * belongs: see {@link EntryOwner}.
  */
 import { crc32c, partitionName, lostByJson } from '../../base/index.ts'
 import { alterConfigs, describeTopicConfigs } from '../../client/admin/index.ts'

@@ -32,7 +32,7 @@ export interface JobRecord {
   readonly addedMs?: number
   /** Where this record lies in the queue's own topics. */
   readonly place?: Place | undefined
-  /** Where the job has first waited since it was added or last started. Its copies keep that. */
+  /** The job's first record since it was added or last started. Its copies keep this place. */
   readonly firstPlace?: Place | undefined
 }
 
@@ -103,7 +103,7 @@ export function withPlace(job: JobRecord, place: Place): JobRecord {
   return { ...job, place, firstPlace: job.firstPlace ?? place }
 }
 
-/** The next copy of such a job is not cancelled by a `cancelAll` that came before it. */
+/** Forgets the job's earlier records, so that no earlier `cancelAll` cancels its next copy. */
 export function withoutPlaces(job: JobRecord): JobRecord {
   return { ...job, place: undefined, firstPlace: undefined }
 }
@@ -130,7 +130,9 @@ export function newDedupClaim(
   return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + windowMs }
 }
 
-/** The claim of a job with an own id. Without a window, it also holds the id while the job waits. */
+/**
+ * The claim of a job with a custom id. Without a window, it also holds the id while the job waits.
+ */
 export function newIdClaim(
   entropy: Entropy,
   id: string,
@@ -146,7 +148,10 @@ export function holdsIdWhileWaiting({ token }: DedupClaim): boolean {
   return token >= 2 ** 31
 }
 
-/** When the time window of the job's own id began. 0 if it has none, or that is not known. */
+/**
+ * When the time window of the job's custom id began. 0 if the job has no custom id, or the time is
+ * not known.
+ */
 export function addedMsOf({ id, claim, addedMs = 0 }: JobRecord): number {
   return claim?.key === id ? claim.fromMs : addedMs
 }

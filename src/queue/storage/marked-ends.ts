@@ -1,4 +1,7 @@
-/** Relates the marks of `cancelAll` (state/emptying.ts) to the logs. Throws the client's errors. */
+/**
+ * Finds the offset up to which the marks of `cancelAll` (state/emptying.ts) cover each partition's
+ * current log. Throws the client's errors.
+ */
 import { partitionName } from '../../base/index.ts'
 import { askLeaders, checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

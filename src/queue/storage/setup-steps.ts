@@ -1,4 +1,4 @@
-/** What the setup of a queue's topics and that of its group share. */
+/** Helpers shared by the setup of a queue's topics (setup.ts) and of its group (group-setup.ts). */
 import type { ConfigValue } from '../../client/admin/index.ts'
 import { isRetriable, KafkaError } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'

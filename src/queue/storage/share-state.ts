@@ -1,6 +1,7 @@
 /**
- * Reads what a share group has done with the records beyond its start offset. Only ReadShareGroupState
- * reveals that. It is meant for partition leaders (KIP-932), so it needs the ACL CLUSTER_ACTION.
+ * Reads what a share group has done with the records beyond its start offset. Only
+ * ReadShareGroupState reveals that. That API is meant for partition leaders (KIP-932), so it needs
+ * the ACL CLUSTER_ACTION.
  */
 import type { TopicPartition } from '../../base/index.ts'
 import { checkError, KafkaError, retry } from '../../client/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Reports the records of the option `topic` that were deleted before they ran. Highwater's partition
- * leader names them in its response to a fetch. Apache Kafka skips them in silence.
+ * Reports records that were deleted from the queue's source topic (the option `topic`) before they
+ * ran. Highwater's partition leader names their offsets in its fetch response. Apache Kafka skips
+ * such records silently.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

@@ -1,7 +1,8 @@
 /**
- * Saves a round trip for each job of a worker with one slot. With a backlog it fetches the next job
- * before it records the end of the last, so that this end and that start share a commit. With more
- * slots, other jobs share the commit anyway.
+ * Saves one round trip per job for a worker with a concurrency of 1. While there is a backlog, the
+ * worker fetches the next job before it records the end of the previous job, so that the end and
+ * the next start share one commit to the shared state. With a higher concurrency, several jobs
+ * share each commit anyway.
  */
 import { within } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'

@@ -1,6 +1,6 @@
 /**
  * Warns of head-of-line blocking by one long job. Apache Kafka delivers only records within
- * `share.partition.max.record.locks` offsets of a partition's oldest unacknowledged one.
+ * `share.partition.max.record.locks` offsets of a partition's oldest unacknowledged record.
  */
 import { partitionName } from '../../base/index.ts'
 import { describeConfigsAt } from '../../client/admin/index.ts'

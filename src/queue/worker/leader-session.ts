@@ -1,6 +1,6 @@
 /**
  * A worker's share session (KIP-932) with one broker. It acquires one job for each free slot (a
- * unit of the worker's concurrency), renews their acquisition locks, and acknowledges those that
+ * unit of the worker's concurrency), renews their acquisition locks, and acknowledges the jobs that
  * are done. The protocol allows one request at a time in a session, so one loop does all three.
  *
  * It never sends RELEASE or REJECT. A release would redeliver the job without a backoff, and a

@@ -5,7 +5,7 @@
  * - In the topic of delayed jobs, those below the consumer group's committed offsets. They have
  *   been promoted to the main topic, or written again to wait for the rest of their delay.
  *
- * A replicated log in the option `topic` trims itself, so it is only told how far the queue has come.
+ * A replicated log in the option `topic` trims itself, so it is only told the queue's start offset.
  */
 import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
