@@ -1,4 +1,7 @@
-/** Both sides of AppendAtEnd. `protocol/extensions/32006-append-at-end.ts` says what it promises. */
+/**
+ * The sending and the receiving side of AppendAtEnd, which appends a batch only if its sender has
+ * read the whole log. `protocol/extensions/32006-append-at-end.ts` says what the API promises.
+ */
 import { randomUuid, ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { NetworkError } from '../io/index.ts'

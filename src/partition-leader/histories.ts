@@ -1,4 +1,7 @@
-/** Asks the logs of partitions about the positions that coordinators store: see `Histories`. */
+/**
+ * Implements `Histories` (coordinators/runtime/histories.ts): asks a partition's leader whether its
+ * log reaches a position that a coordinator stores, and where a leader epoch ends.
+ */
 import { byTopic, partitionName, retryDelayMs } from '../base/index.ts'
 import { NO_HISTORY } from '../coordinators/runtime/index.ts'
 import type { Histories, PartitionId } from '../coordinators/runtime/index.ts'

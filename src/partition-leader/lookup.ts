@@ -1,6 +1,6 @@
 /**
  * Finds a partition that this node leads, or the error code that says why it cannot. Every request
- * for a partition passes here, so this is where clients are kept from a topic under restore.
+ * for a partition passes here, so this is where clients are refused while a topic is being restored.
  */
 import type { Uuid } from '../base/index.ts'
 import type { Io } from '../io/index.ts'
@@ -9,7 +9,7 @@ import type { BrokerSettings, MetadataImage, TopicImage } from '../metadata/inde
 import { errorCodes } from '../protocol/index.ts'
 import type { Partition, Partitions } from '../replication/index.ts'
 
-/** All that this room knows of the node it runs on. */
+/** The interface through which this module sees the node that it runs on. */
 export interface LeadingNode {
   readonly io: Pick<Io, 'clock' | 'entropy' | 'telemetry'>
   readonly nodeId: number

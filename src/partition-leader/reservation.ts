@@ -1,6 +1,8 @@
 /**
- * The sender that is nearest to the leader wins every race for the end of a log. So one that keeps
- * losing may reserve the end: the batches of others then wait for its next try, in their order.
+ * Lets a sender of AppendAtEnd reserve the end of a log. Without reservations, the sender that is
+ * nearest to the leader would win every race to append. So a sender that keeps losing may reserve
+ * the end. The batches of other senders then wait, in their order, until that sender has tried
+ * again.
  */
 import type { Clock } from '../io/index.ts'
 

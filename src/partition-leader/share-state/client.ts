@@ -1,6 +1,7 @@
 /**
- * How a broker calls the share coordinator: a partition's leader to read and write the state, a
- * group's coordinator to initialize, describe and delete it.
+ * The client through which a broker calls the share coordinator. A partition's leader reads and
+ * writes the state of a share-partition. A group's coordinator initializes, describes and deletes
+ * it.
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { shareKeyOf, shareStateRequests } from '../../coordinators/share-state/index.ts'

@@ -1,4 +1,6 @@
-/** What metrics, the console and the test library may know of the share-partitions of a leader. */
+/**
+ * A read-only view of a leader's share-partitions, for metrics, the console and the test library.
+ */
 import type { Uuid } from '../../base/index.ts'
 
 /** In records, unless the name says otherwise. */

@@ -1,6 +1,7 @@
 /**
- * Checks a dead-letter topic, creates it if that is allowed, and brings batches to its leaders
- * (ShareGroupDLQStateManager in Apache Kafka). A failure is a text that says what to mend.
+ * Checks a dead-letter topic, creates it if that is allowed, and sends batches to its leaders
+ * (ShareGroupDLQStateManager in Apache Kafka). A failure is returned as a message that says what to
+ * fix.
  */
 import { partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

@@ -1,9 +1,11 @@
 /**
- * Writes a dead letter for each dead record of a share-partition, and then archives it (KIP-1191).
+ * Writes a dead letter for each dead record of a share-partition, and then archives the record
+ * (KIP-1191).
  *
- * Apache Kafka archives a record after five failed attempts, which loses its letter. Here the record
- * stays until the letter is committed, or the group has no dead-letter topic any more. Meanwhile it
- * counts against the limit of record locks, so the partition comes to a halt when many wait.
+ * Apache Kafka archives a record after five failed attempts, which loses its letter. Here the
+ * record stays until the letter is committed, or the group has no dead-letter topic any more.
+ * Meanwhile it counts against the limit of record locks, so the partition comes to a halt when many
+ * dead records wait.
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'

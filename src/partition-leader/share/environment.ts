@@ -1,4 +1,4 @@
-/** What the parts of a share-partition have in common. */
+/** The dependencies, types and helpers that the classes of a share-partition have in common. */
 import { partitionName, topicsOfQueue } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'

@@ -1,9 +1,9 @@
 /**
- * The fetching half of one ShareFetch: looks at the session's partitions, acquires what it can, and
- * otherwise waits until one of them calls.
+ * The fetching half of one ShareFetch: looks at the session's partitions, acquires the available
+ * records, and otherwise waits until one of the partitions wakes it.
  *
  * Partitions are served strictly in turn, and so are the fetches that wait for one partition. A
- * partition that is loading, failing or stalled holds up no other.
+ * partition that is loading, failing or stalled does not delay the other partitions.
  */
 import { Wakeup, Yielder } from '../../io/index.ts'
 import type { TimeSliceSource } from '../../io/index.ts'

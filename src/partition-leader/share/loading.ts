@@ -1,4 +1,6 @@
-/** Reads the stored state of a share-partition, and finds its start if it has none yet. */
+/**
+ * Reads the stored state of a share-partition, and chooses its start offset if none is stored yet.
+ */
 import { LogError } from '../../log/index.ts'
 import { groupSettings, shareOffsetReset } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'

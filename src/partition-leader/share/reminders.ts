@@ -1,5 +1,5 @@
 /**
- * Brings the share coordinator's reminders of dead letters to the partitions' leaders: see
+ * Sends the share coordinator's reminders of pending dead letters to the partitions' leaders: see
  * `coordinators/share-state/reminders.ts`.
  */
 import { shareKeyOf } from '../../coordinators/share-state/index.ts'

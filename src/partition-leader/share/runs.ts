@@ -1,4 +1,7 @@
-/** The records of a share-partition from its start on, as runs of offsets that are all alike. */
+/**
+ * The records of a share-partition from its start offset on, as runs: ranges of consecutive offsets
+ * that are in the same state.
+ */
 import { assert } from '../../base/index.ts'
 
 /** Kafka's numbers, which the share coordinator stores (RecordState in Apache Kafka). */

@@ -1,9 +1,10 @@
 /**
  * Chooses which available records one fetch gets from a partition.
  *
- * A record that makes its consumer fail takes all that came with it along. So records that have
- * used half of their deliveries are *suspects*: they come without others, in ever smaller groups,
- * and one by one at their last delivery (as in SharePartition.acquireSubsetBatchRecords).
+ * A record that crashes its consumer also uses up a delivery of every record that was fetched with
+ * it. So records that have used half of their allowed deliveries are *suspects*: they are delivered
+ * apart from other records, in ever smaller groups, and one by one at their last delivery (as in
+ * SharePartition.acquireSubsetBatchRecords).
  */
 import type { LogBatch } from './batches.ts'
 import { AVAILABLE, lengthOf } from './runs.ts'

@@ -1,7 +1,8 @@
 /**
- * One share-partition under one leader epoch and one state epoch. The driver feeds its window from
- * the log, the clock and the requests, and has it stored. When either epoch ends it closes, and a
- * new driver begins with what is stored.
+ * Runs one share-partition under one leader epoch and one state epoch. The driver feeds the window
+ * (window.ts) with events from the log, the clock and the requests, and has the share coordinator
+ * store the changes. When either epoch ends the driver closes, and a new driver begins with the
+ * stored state.
  */
 import { assert } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'

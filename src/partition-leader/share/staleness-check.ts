@@ -1,8 +1,8 @@
 /**
- * Proves that a window in memory is still the truth, before records are delivered from it. Nobody
- * tells a leader in time of either of these:
+ * Checks that a share-partition's window in memory is still current, before records are
+ * delivered from it. A leader gets no timely notice of either of these events:
  *
- * - Another node leads, and has had records accepted that this one would deliver again.
+ * - Another node leads, and members have accepted records there that this node would deliver again.
  * - The group's offsets were reset or deleted.
  *
  * A successful write disproves both, so a busy share-partition seldom has to ask.

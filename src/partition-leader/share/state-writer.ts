@@ -1,7 +1,7 @@
 /**
- * Keeps the share coordinator up to date with a window. One write is in flight at a time, and the
- * next carries all that has changed since the last one that succeeded. So a write whose outcome is
- * unknown needs no treatment of its own.
+ * Writes the changes of a share-partition's window to the share coordinator. One write is in flight
+ * at a time, and the next write carries all changes since the last successful write. So a write
+ * whose outcome is unknown needs no special handling.
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'

@@ -1,10 +1,10 @@
 /**
  * The rules for the records of one share-partition (KIP-932), without I/O or a clock.
  *
- * Every change takes effect at once and is never rolled back. The store follows: changes raise
- * {@link ShareWindow.version}, and {@link ShareWindow.changesSince} says what it lacks. For each
- * offset the pair of delivery count and state only grows, and the share coordinator keeps the
- * highest pair. So a write may be repeated or arrive late.
+ * Every change takes effect at once and is never rolled back. The stored state follows later: each
+ * change raises {@link ShareWindow.version}, and {@link ShareWindow.changesSince} returns the
+ * changes that are not stored yet. For each offset the pair of delivery count and state only grows,
+ * and the share coordinator keeps the highest pair. So a write may be repeated or arrive late.
  */
 import { assert, INT32_MAX } from '../../base/index.ts'
 import type { StateBatch } from '../../coordinators/share-state/index.ts'

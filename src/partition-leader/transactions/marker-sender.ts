@@ -24,8 +24,8 @@ const FENCED: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Brings the coordinator's markers to the partition leaders. Unless a marker is fenced, it retries at the
- * current leader, because read_committed consumers cannot go on until the marker is there.
+ * Sends the coordinator's markers to the partition leaders. Unless a marker is fenced, it retries
+ * at the current leader, because read_committed consumers cannot go on until the marker is there.
  */
 export class MarkerSender {
   readonly #node: LeadingNode

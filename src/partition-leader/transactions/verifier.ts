@@ -1,7 +1,7 @@
 /**
- * A leader appends the first batch of a transaction only if the coordinator knows that the
- * partition belongs to it. Otherwise no marker would ever come, and the transaction would hang
- * (KIP-890).
+ * Verifies with the transaction coordinator that a partition belongs to a transaction, before the
+ * leader appends the transaction's first batch. Without that check, the partition might never get a
+ * marker, and the transaction would hang (KIP-890).
  */
 import { indexesByTopic, partitionName } from '../../base/index.ts'
 import { isSameProducer, transactionRequests } from '../../coordinators/transactions/index.ts'
