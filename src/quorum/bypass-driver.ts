@@ -1,10 +1,11 @@
 /**
  * Keeps the node's metadata current while the disk of its metadata log stalls. The replica can then
- * store neither records nor a new epoch, so its broker would not find the next controller, and would
- * keep its clients with old leaders.
+ * store neither records nor a new epoch, so its broker would not find the next controller, and
+ * would keep sending its clients to old leaders.
  *
- * The bypass fetches committed batches from the leader, and gives them straight to the listener. It
- * names no replica, so it acknowledges nothing, and it changes neither the log nor the core's state.
+ * The bypass fetches committed batches from the leader, and gives them straight to the listener.
+ * Its fetches carry no replica id, so they acknowledge nothing. The bypass changes neither the log
+ * nor the core's state.
  */
 import { ZERO_UUID } from '../base/index.ts'
 import { Wakeup } from '../io/index.ts'

@@ -1,6 +1,7 @@
 /**
  * Reads the log up to the high watermark and passes the batches to the listener. Proposed, fetched
- * and recovered records all take this path. Only `bypass-driver.ts` may bring them earlier.
+ * and recovered records all take this path. Only `bypass-driver.ts` may deliver batches before the
+ * local log has them.
  */
 import type {
   CommittedBatch,

@@ -2,7 +2,7 @@
  * The rules on which the quorum's promises rest. All functions throw AssertionError.
  *
  * {@link checkStep} runs in production, before the driver performs any effect of the step. The
- * simulator runs the others between any two events.
+ * simulator runs the other checks between any two events.
  */
 import { assert } from '../base/index.ts'
 import { lastEpochOf } from './core/log-shape.ts'

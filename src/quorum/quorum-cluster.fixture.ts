@@ -1,5 +1,5 @@
 /**
- * Several quorums on simulated machines, each behind a small server, for the tests of this room.
+ * Several quorums on simulated machines, each behind a small server, for the tests of this module.
  */
 import { World } from '../../sim/index.ts'
 import type { Machine, SimNetworkOptions, SimProcess } from '../../sim/index.ts'

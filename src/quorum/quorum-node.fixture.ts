@@ -1,4 +1,4 @@
-/** A node's metadata quorum on a simulated machine, over any log, for the tests of this room. */
+/** A node's metadata quorum on a simulated machine, over any log, for the tests of this module. */
 import { World } from '../../sim/index.ts'
 import type { Machine } from '../../sim/index.ts'
 import type { Uuid } from '../base/index.ts'

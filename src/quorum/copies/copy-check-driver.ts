@@ -1,10 +1,11 @@
 /**
- * Asks the other controllers whether this node runs from a copy of a disk: an old one, or one whose
- * original still runs. `rules.ts` judges their answers.
+ * Asks the other controllers whether this node runs from a copy of a disk: an outdated copy, or a
+ * copy whose original still runs. `rules.ts` judges their answers.
  *
- * An only voter leads even if a listed machine does not answer, because that machine may not exist
- * yet. But it keeps asking, and refuses the machine's requests until it has the answer. Otherwise
- * the voters of a grown cluster could follow the old copy, and truncate their logs to match it.
+ * The sole voter of a quorum leads even if a listed machine does not answer, because that machine
+ * may not exist yet. But the voter keeps asking, and refuses the machine's requests until it has the
+ * answer. Otherwise the voters of a grown cluster could follow the old copy, and truncate their
+ * logs to match it.
  */
 import type { Timer } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'

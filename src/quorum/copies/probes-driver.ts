@@ -1,4 +1,7 @@
-/** Questions to other controllers. They change nothing, and Apache Kafka answers them too. */
+/**
+ * The requests with which the copy check (copy-check-driver.ts) queries other controllers. The
+ * requests change nothing, and Apache Kafka answers them too.
+ */
 import { NetworkError } from '../../io/index.ts'
 import {
   DescribeQuorumRequest,

@@ -1,6 +1,6 @@
 /**
- * What shows that a metadata log is a copy which must not run. Raft cannot see that: a copy has the
- * ids of its original, and an only voter needs nobody's vote. Pure.
+ * The rules that recognize a metadata log as a copy that must not run. Raft cannot detect a copy:
+ * the copy has the ids of its original, and a sole voter needs no other node's vote. Pure.
  */
 import { manualPage } from '../../base/index.ts'
 import type { HostPort, QuorumState } from '../core/state.ts'

@@ -1,4 +1,7 @@
-/** DescribeQuorum: who leads, who votes, who observes, and how far each is (KIP-836, KIP-853). */
+/**
+ * DescribeQuorum: who leads, who votes, who observes, and how far each replica has fetched
+ * (KIP-836, KIP-853).
+ */
 import { errorCodes } from '../../protocol/index.ts'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'

@@ -10,8 +10,9 @@
  * Differences to Apache Kafka, on purpose: the leader's own end counts only once it is durable
  * (Apache's single voter may commit before its fsync); the vote is kept in the file when the voter
  * becomes leader (KAFKA-18389 loses it); a follower whose leader's port refuses connections stands
- * for election early and grants others their pre-vote. After that, and after a fetch timeout, the
- * voters stand one after the other in the order of ids, so that they do not split the vote.
+ * for election early and grants others their pre-vote. After a refused connection, and after a
+ * fetch timeout, the voters stand one after the other in the order of ids, so that they do not
+ * split the vote.
  */
 import { assert, unreachable } from '../../base/index.ts'
 import {

@@ -1,6 +1,6 @@
 /**
- * The quorum's adaptive timeouts. With fixed ones, voters that need longer for an election than the
- * timeout allows would interrupt each other for ever.
+ * The quorum's adaptive timeouts. With fixed timeouts, voters that need longer for an election than
+ * the timeout allows would interrupt each other for ever.
  */
 import type { QuorumState } from './state.ts'
 

@@ -1,8 +1,8 @@
 /**
  * Raising kraft.version from 0 to 1 (KIP-853; LeaderState in Apache Kafka). The voters move from
- * each node's configuration into the log, where each needs a directory id. So every voter announces
- * itself to each new leader with UpdateRaftVoter, and the leader keeps that in memory until it is
- * asked to upgrade.
+ * each node's configuration into the log, where each voter needs a directory id. So every voter
+ * announces itself to each new leader with UpdateRaftVoter, and the leader keeps the announcements
+ * in memory until it is asked to upgrade.
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'

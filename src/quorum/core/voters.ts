@@ -1,3 +1,4 @@
+/** The voter set: its types, its conversion to and from a VotersRecord, and majorities. */
 import { ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { VotersRecordValue } from '../storage/control-records.ts'

@@ -1,4 +1,4 @@
-/** Formatting of log dirs, and reading back what it wrote. */
+/** Formats log dirs, and reads back the files that formatting has written. */
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { Clock, Disk, Entropy } from '../../io/index.ts'

@@ -1,8 +1,8 @@
 /**
- * May a configured voter with an empty disk format itself? With kraft.version 0 the quorum knows a
- * voter by its node id alone. A voter that lost its disk would vote as if it had acknowledged
- * nothing, and could elect a leader that lacks committed records. Only its peers can tell a new
- * node from such a one.
+ * Decides whether a configured voter with an empty disk may format itself. With kraft.version 0 the
+ * quorum knows a voter by its node id alone. A voter that lost its disk would vote as if it had
+ * acknowledged nothing, and could elect a leader that lacks committed records. Only the peers can
+ * distinguish a new node from a voter that has lost its disk.
  */
 
 /** What another voter says. */

@@ -1,4 +1,6 @@
-/** When to write a snapshot of the metadata, and what to remove once there is one. */
+/**
+ * Decides when to write a snapshot of the metadata, and what to remove once the snapshot exists.
+ */
 import type { Timer } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { isFullDisk } from '../storage/files-driver.ts'
