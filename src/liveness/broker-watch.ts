@@ -7,8 +7,8 @@
  * Metadata responses use the watch to spare librdkafka two delays of one second each:
  * - A broker whose connection broke is no longer named as leader. A client that is sent back to a
  *   dead leader waits before it asks again.
- * - A fenced broker stays in the broker list briefly. A client that sees the new leader and the old
- *   one's removal together waits for its requests to the old one.
+ * - A fenced broker stays in the broker list briefly. A client that sees the new leader and the
+ *   old leader's removal together waits for its requests to the old leader.
  */
 import { NetworkError } from '../io/index.ts'
 import type { Clock, Connection, Network } from '../io/index.ts'

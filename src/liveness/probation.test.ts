@@ -47,11 +47,14 @@ test.for([
   ['HANGING', 0],
   ['SLOW', 0],
   ['FULL', 5_000],
-] as const)('a replica that has stepped aside as %s is on probation for %s ms', ([id, forMs]) => {
-  const probation = new Probation()
-  changeIsr(probation, [1, 2], [2], 0, directoryIds[id])
-  expect(serve(probation)).toBe(forMs)
-})
+] as const)(
+  'a replica that has left the in-sync set as %s is on probation for %s ms',
+  ([id, forMs]) => {
+    const probation = new Probation()
+    changeIsr(probation, [1, 2], [2], 0, directoryIds[id])
+    expect(serve(probation)).toBe(forMs)
+  },
+)
 
 test('it begins again when the broker falls silent, unless it is over', () => {
   const probation = leftAt(0)

@@ -1,6 +1,7 @@
 /**
  * Damps flapping: a broker that has left an in-sync set must fetch steadily for a while before it
- * joins one again, and each relapse doubles that time. Pure.
+ * joins an in-sync set again. That time doubles whenever the broker drops out again soon after.
+ * Pure.
  */
 import { asideCauseOf } from '../metadata/index.ts'
 import type { MetadataDelta } from '../metadata/index.ts'

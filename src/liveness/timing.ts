@@ -1,4 +1,4 @@
-/** How a node's settings time its failure detector. */
+/** Derives the failure detector's timeouts and the leader's lease from a node's settings. */
 import { brokerConfigs } from '../metadata/index.ts'
 import type { BrokerSettings } from '../metadata/index.ts'
 
