@@ -1,7 +1,8 @@
 /**
- * How Highwater's own state machines, the store and the job queue's state, define themselves. Their
- * code is tested with each release, so it runs without the guards that a program's rules get in
- * `guarded-rules.ts`. Programs cannot reach this interface: it is an argument, and no option.
+ * The interface with which Highwater defines its built-in state machines: the store and the job
+ * queue's state. Their code is tested with each release, so it runs without the checks that
+ * `guarded-rules.ts` adds to a program's rules. Programs cannot use this interface, because it is
+ * passed as an internal argument and not as an option.
  */
 import type { LogError } from '../log/index.ts'
 import type { Serializer } from './contracts.ts'
@@ -55,8 +56,8 @@ export interface VersionCode<State extends object = object, Change = unknown> {
   /** Takes the state of the version before. Without it, the state stays as it is. */
   migrate?(state: never): State
   /**
-   * It has the code of the version before, and only keeps older releases out. So an upgrade copies no
-   * state, and a change is encoded once for both.
+   * This version has the same code as the previous version, and exists only to lock out older
+   * releases. So an upgrade copies no state, and a change is encoded once for both.
    */
   readonly sharesCode?: boolean
   /** `encode` returns bytes of its own, and the result of `decode` keeps no reference to its bytes. */
@@ -67,7 +68,7 @@ export interface VersionCode<State extends object = object, Change = unknown> {
    * object must have the same effect as the decoded one, and nobody may modify it.
    */
   readonly reusesChanges?: boolean
-  /** Tells which changes count although they were written for an earlier version. */
+  /** True for a change that must be applied although it was written for an earlier version. */
   takesEarlierChange?(bytes: Buffer | null): boolean
 }
 
@@ -113,7 +114,10 @@ export interface BuiltInMachine<
   readonly ownerReportsErrors?: boolean
   /** Starts the owner's work beside an instance that may write. */
   upkeep?(host: UpkeepHost): Upkeep
-  /** With a streamed format: tells the changes that may take the last room of a full disk. */
+  /**
+   * With a streamed format: true for a change that only deletes, and so may use a full disk's last
+   * space.
+   */
   onlyFrees?(change: Change): boolean
   /** On a replicated log: a replay takes at most one snapshot, at its end. */
   readonly snapshotsAfterReplay?: boolean

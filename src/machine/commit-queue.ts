@@ -1,7 +1,7 @@
 /**
- * Keeps a state machine's commits in the order of the calls. The usual one is sent at once. Others
- * wait: for an asynchronous schema, for an upgrade, or to be sent again, because another instance's
- * upgrade has reached the log first.
+ * Keeps a state machine's commits in the order of the calls. A commit is usually sent to the log at
+ * once. It waits in this queue while an asynchronous schema validates it, while an upgrade runs, or
+ * when it must be sent again because another instance's upgrade reached the log first.
  */
 import { manualPage, present } from '../base/index.ts'
 import { within, withProcessKeptAlive } from '../io/index.ts'
@@ -38,7 +38,10 @@ export interface Commit<Options> {
 
 export interface CommitSink<Options> {
   readonly clock: Clock
-  /** What must end before a commit is sent; null if nothing. If it rejects, so do those that wait. */
+  /**
+   * What must end before a commit is sent; null if nothing. If the promise rejects, the waiting
+   * commits reject too.
+   */
   blocker(): Promise<unknown> | null
   /** Stores and applies the change. Later it calls `resolve`, `reject` or `resend` of the queue. */
   send(commit: Commit<Options>, change: EncodedChange): void
@@ -56,7 +59,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   /** The commits in flight, which all have one version. */
   #sentCount = 0
   #sentVersion = 0
-  /** Called when none is in flight. */
+  /** Called when no commit is in flight. */
   #onDrained: Array<() => void> = []
   /** The commits whose schema holds up the others, each with a function that cancels its timeout. */
   readonly #timeouts = new Map<Commit<Options>, () => void>()

@@ -1,11 +1,12 @@
 /**
- * Finds the constants among the results of `apply`, so that they are not copied, and
- * `result === REFUSED` holds also if the program has not frozen that object.
+ * Finds the constants among the results of `apply`, so that they are returned without a copy. Then
+ * `result === REFUSED` is true even if the program has not frozen `REFUSED`.
  *
- * An object that the state does not hold needs no copy. Only a pass over the state shows that, which is
- * too slow for each commit. But a constant is unlike the earlier results when it first comes. So the
- * state is searched only for the first few objects with the same keys and booleans, and for the first
- * few values of each of their fields.
+ * A result needs no copy if the state does not refer to it. Proving that takes a walk over the
+ * whole state, which is too slow to do for each commit. But when a constant is returned for the
+ * first time, it differs from the earlier results. So the state is searched only for results that
+ * look new: the first few objects of each shape (the same keys and boolean values), and objects
+ * that have one of the first few distinct values of a field.
  */
 import { isConstant, isObject, isPlain, propertiesOf } from './encoding/copy-result.ts'
 import { nodeUtil } from './node-util.ts'
@@ -15,7 +16,7 @@ const FEW = 8
 const FEW_INSTANCES = 32
 /** A constant is small. No more values of a result are looked at. */
 const VALUES_MAX = 50
-/** Results whose keys are data would be new for ever. */
+/** Limits the searches, because results that use data as keys would always look new. */
 const SEARCHES_MAX = 200
 
 /** What the objects with the same keys and booleans have had so far. */

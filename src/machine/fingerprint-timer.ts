@@ -1,6 +1,7 @@
 /**
- * Leaves fingerprints of a running machine, so that edited rules are noticed although it has not
- * closed. Each follows a change, so an idle machine writes nothing.
+ * Periodically stores a fingerprint of a running machine's state, so that edited rules are detected
+ * even if the machine was never closed cleanly. The timer starts only after a change, so an idle
+ * machine writes nothing.
  */
 import type { Clock, Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
@@ -11,7 +12,10 @@ import type { Fingerprint } from './fingerprint.ts'
 import { fieldListOf } from './rule-check.ts'
 
 const DELAY_MS = 5_000
-/** Commits wait while a checksum is computed, so the next one comes so many times its duration later. */
+/**
+ * Commits wait while a checksum is computed, so the interval between checksums is at least this
+ * multiple of the time that the last checksum took.
+ */
 const REST_FACTOR = 100
 
 export class FingerprintTimer {
@@ -21,7 +25,7 @@ export class FingerprintTimer {
   readonly #store: (fingerprint: Fingerprint) => Promise<void>
   /** Set until its fingerprint is stored. */
   #timer: Timer | null = null
-  /** The changes below this offset need no more fingerprint. None does while the machine opens. */
+  /** The changes below this offset need no more fingerprint. Infinity while the machine opens. */
   #coveredEnd = Infinity
   #restEndMs = 0
   #isStopped = false
@@ -66,7 +70,8 @@ export class FingerprintTimer {
       this.#coveredEnd = end
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      // A machine works without it, so only an outage is worth another attempt before the next change.
+      // A machine works without a fingerprint, so only an outage is worth another attempt before
+      // the next change.
       if (error.code !== 'UNAVAILABLE') this.#coveredEnd = end
     }
     this.#timer = null

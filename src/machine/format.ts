@@ -1,6 +1,7 @@
 /**
- * How a state machine's records and snapshots name their version. This is a public promise. Those of
- * version 1 name none: they are the bytes of the program's formats, and nothing else.
+ * How a state machine's version is stored in its records and snapshots. This format is a public
+ * promise. Records and snapshots of version 1 carry no version: they consist only of the bytes that
+ * the program's formats produce.
  */
 import { LogError } from '../log/index.ts'
 import type { RecordDraft } from '../records/index.ts'

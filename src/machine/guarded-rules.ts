@@ -1,7 +1,8 @@
 /**
- * The rules of a program: {@link Rules}, and the guards against mistakes in the program's functions.
- * They check what those functions return, copy the bytes that a format might reuse or keep, decode
- * each change and snapshot before it is stored, and validate changes against the schema.
+ * Runs a program's rules: extends {@link Rules} with checks for mistakes in the program's
+ * functions. `GuardedRules` checks what those functions return, copies the bytes that a format
+ * might reuse or keep, decodes each change and snapshot before it is stored, and validates changes
+ * against the schema.
  */
 import { present } from '../base/index.ts'
 import { LogError } from '../log/index.ts'

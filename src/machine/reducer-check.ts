@@ -1,4 +1,7 @@
-/** Notices an `apply` that returns a new state, as a reducer does, and leaves the real one as it was. */
+/**
+ * Detects an `apply` that returns a new state, as a Redux reducer does, instead of modifying the
+ * machine's state in place.
+ */
 import { isObject } from './encoding/copy-result.ts'
 import { checksumOf } from './fingerprint.ts'
 

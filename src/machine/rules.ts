@@ -1,6 +1,7 @@
 /**
  * Runs the code of one version of a state machine. Whatever that code throws becomes the cause of a
- * LogError. Highwater's own machines use this class as it is, and a program gets `GuardedRules`.
+ * LogError. Highwater's own machines use this class directly. A program's machine uses the subclass
+ * `GuardedRules`.
  */
 import { LogError } from '../log/index.ts'
 import type { LogErrorCode } from '../log/index.ts'

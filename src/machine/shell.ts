@@ -1,6 +1,6 @@
 /**
- * The calls that are the same on both logs, with and without `readOnly`. `interface.ts` and
- * `history/contracts.ts` document them.
+ * The methods that the embedded and the replicated state machine share, with and without
+ * `readOnly`. `interface.ts` and `history/contracts.ts` document these methods.
  */
 import { abortable, CALL_OPTIONS, checkCommitOptions, COMMIT_OPTIONS } from './calls.ts'
 import { checkOptions, withoutIndex } from './check-options.ts'

@@ -1,4 +1,7 @@
-/** Whether a state machine runs, has failed or is closed, and the calls that wait for its state. */
+/**
+ * Tracks whether a state machine is running, has failed or is closed, and holds the calls that wait
+ * for the machine's state.
+ */
 import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { aborted, isMet, ofCommit } from './calls.ts'

@@ -1,4 +1,6 @@
-/** Warnings for the program, which the embedded log, the replicated log and the backup share. */
+/**
+ * Reports warnings to the program. The embedded log, the replicated log and the backup use this.
+ */
 import type { LogEvent } from './log/options.ts'
 
 /**

@@ -1,4 +1,7 @@
-/** Describes an embedded or a replicated log without its program, whose rules and formats are unknown. */
+/**
+ * Describes an embedded or a replicated log from its stored data alone, without the rules and
+ * formats of the program that writes the log.
+ */
 import { isUtf8 } from 'node:buffer'
 import type { MachineStop } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'

@@ -1,4 +1,4 @@
-/** Says why a log is not trimmed, and which step ends that. Pure. */
+/** Lists the reasons why a log is not being trimmed, each with advice for the operator. No I/O. */
 import { counted, isoTime, manualPage } from '../../base/index.ts'
 import type { MachineStop } from '../../base/index.ts'
 import { DISPUTE } from '../history/retention.ts'

@@ -1,4 +1,7 @@
-/** What the commands and the console show of either log. No library loads this. */
+/**
+ * Describes an embedded or a replicated log for the command line and the console. The libraries
+ * that programs import do not load this code.
+ */
 export { describeRecords } from './description.ts'
 export type {
   ChangeRow,

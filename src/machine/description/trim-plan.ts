@@ -1,4 +1,6 @@
-/** How far an operator may trim an embedded or a replicated log, and what that costs. */
+/**
+ * Works out how far an operator may trim an embedded or a replicated log, and what would be lost.
+ */
 import { counted, formatSize } from '../../base/index.ts'
 import type { ReaderStatus } from '../history/contracts.ts'
 import { DISPUTE } from '../history/retention.ts'

@@ -1,4 +1,7 @@
-/** Copies a state that its format cannot hold, so that a `migrate` which mends it can be tried. */
+/**
+ * Copies a state that its own `stateFormat` cannot encode, so that a `migrate` which fixes the
+ * state can be tried on the copy.
+ */
 import { isOfClass } from '../../base/index.ts'
 import { nodeUtil } from '../node-util.ts'
 

@@ -1,4 +1,4 @@
-/** Compares a state with the copy that its own `stateFormat` has made of it. */
+/** Finds what a `stateFormat` loses, by comparing a state with its encoded and decoded copy. */
 import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import { checksumOf } from '../fingerprint.ts'
 import { nodeUtil } from '../node-util.ts'

@@ -1,7 +1,7 @@
 /**
- * Copies the objects of a result that are not plain. JavaScript cannot tell whether an instance has private
- * fields, and a method may need those. So of a program's classes, only those without methods are copied,
- * and errors.
+ * Copies the class instances in a result of `apply`. JavaScript cannot tell whether an instance has
+ * private fields, which a copy would lack and a method may need. So an instance of a program's own
+ * class is copied only if the class has no methods, or if the instance is an error.
  */
 import { classOf, isOfClass, isRootPrototype } from '../../base/index.ts'
 import { nodeUtil } from '../node-util.ts'

@@ -2,8 +2,9 @@
  * The default format of snapshots: the text of `JSON.stringify`, checked and written in steps.
  *
  * If some objects have no prototype, or have data as their prototype, a line comes first:
- * `#prototypes [[3,null],[7,"__proto__"]]`. It numbers the objects and arrays in the order of the
- * text, and names the extra key under which a prototype is stored.
+ * `#prototypes [[3,null],[7,"__proto__"]]`. Each pair has the index of an object (objects and
+ * arrays are counted in the order of the text), and either null for no prototype or the extra key
+ * under which the object's prototype is stored.
  */
 import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import type { Loss } from './find-loss.ts'

@@ -1,6 +1,7 @@
 /**
- * What JSON does to a value. `JSON.stringify` alone turns a Map into `{}`, and nobody would notice
- * before the next startup.
+ * Finds the values that would not survive a round trip through JSON, and provides the default
+ * format of changes. `JSON.stringify` alone turns a Map into `{}`, and nobody would notice before
+ * the next startup.
  */
 import { classOf, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import type { Serializer } from '../contracts.ts'

@@ -1,6 +1,7 @@
 /**
  * A snapshot's bytes as a series of chunks, so that neither log needs them in one Buffer. Both logs
- * take a {@link SnapshotData} to store, and lend a stored one to a {@link SnapshotReader}.
+ * store a snapshot from a {@link SnapshotData}, and pass a stored snapshot's chunks to a
+ * {@link SnapshotReader}.
  */
 import { crc32c, inChunksOf } from '../../base/index.ts'
 

@@ -1,4 +1,4 @@
-/** Decodes a snapshot while its chunks arrive, if the machine's format can. */
+/** Decodes a snapshot. If the state's format is streamed, each chunk is decoded as it arrives. */
 import { inChunksOf, present } from '../../base/index.ts'
 import { TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'

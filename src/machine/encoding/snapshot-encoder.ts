@@ -1,6 +1,7 @@
 /**
- * Encodes a state machine's snapshots. A large one takes many turns of the event loop, so that the
- * program goes on. Meanwhile the machine must apply nothing, unless its format can freeze the state.
+ * Encodes a state machine's snapshots. A large state is encoded over many turns of the event loop,
+ * so that the program stays responsive. Meanwhile the machine must apply no change, unless its
+ * format can freeze the state.
  */
 import { assert, manualPage } from '../../base/index.ts'
 import { nextTurn } from '../../io/index.ts'

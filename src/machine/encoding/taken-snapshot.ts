@@ -1,4 +1,4 @@
-/** A snapshot that a machine has taken of its own state, from then until it is stored or given up. */
+/** A snapshot that a machine has taken of its state, and that is not yet stored or discarded. */
 import { assert } from '../../base/index.ts'
 import { TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -11,7 +11,7 @@ import type { SnapshotData } from './snapshot-data.ts'
 
 /** A frozen state keeps memory, so whoever takes or holds a snapshot must release it. */
 export interface TakenSnapshot extends SnapshotData {
-  /** Demands one more {@link release}. */
+  /** Adds a holder, which must call {@link release} too. */
   hold(): void
   release(): void
 }

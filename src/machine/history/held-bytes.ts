@@ -1,4 +1,4 @@
-/** Names a reader that holds back many bytes, before it fills the disk. */
+/** Warns about a named reader that keeps many bytes from being trimmed, before the disk fills. */
 import { formatSize } from '../../base/index.ts'
 import { countLaggingReader } from '../instruments.ts'
 import type { LogEvent } from '../log/options.ts'

@@ -1,4 +1,7 @@
-/** Implements {@link MachineHistory}, where the members are documented. */
+/**
+ * Reads a state machine's past changes, and manages its named readers. Implements
+ * {@link MachineHistory}, which documents the members.
+ */
 import { LogError } from '../../log/index.ts'
 import type { OptionNames } from '../../base/index.ts'
 import { checkOptions } from '../check-options.ts'

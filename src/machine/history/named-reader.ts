@@ -1,4 +1,7 @@
-/** Implements {@link ChangeReader}, where the members are documented. */
+/**
+ * A reader of a state machine's changes whose position is stored under a name. Implements
+ * {@link ChangeReader}, which documents the members.
+ */
 import type { Timer } from '../../io/index.ts'
 import { CoalescingTask, LogError } from '../../log/index.ts'
 import { checkOptions } from '../check-options.ts'

@@ -1,4 +1,7 @@
-/** Gives a reader the results of past changes, by applying them again to a state of its own. */
+/**
+ * Recomputes what `apply` returned for past changes, for a reader that asks for results. The
+ * changes are applied again to a separate state that belongs to the reader.
+ */
 import { assert, present } from '../../base/index.ts'
 import { nextTurn, TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'

@@ -1,6 +1,8 @@
 /**
- * Decides how far a log is trimmed after a snapshot: not into the time that it keeps, and not past a
- * named reader. The embedded and the replicated log differ only in their {@link RetentionStorage}.
+ * Decides how far a log is trimmed after a snapshot. A trim keeps the changes that are younger than
+ * `keepChangesMs`, and the changes that a named reader has yet to read, unless that reader lags by
+ * more than `readerLagMax`. The embedded and the replicated log differ only in their
+ * {@link RetentionStorage}.
  */
 import { assert, randomUuid } from '../../base/index.ts'
 import { sleep, withProcessKeptAlive } from '../../io/index.ts'
@@ -42,7 +44,7 @@ export interface RetentionStorage {
    * there is none above the log's start.
    */
   olderSnapshot(): Promise<number>
-  /** Frees the space of the snapshots below the log's start. It needs none for that. */
+  /** Frees the space of the snapshots below the log's start. This works on a full disk. */
   freeSnapshots(): Promise<void>
   /** False if unknown. */
   isDiskNearlyFull(): boolean

@@ -1,4 +1,7 @@
-/** A log's snapshots, as the readers with results need them: each replay begins at one, or at offset 0. */
+/**
+ * Access to a log's snapshots for the readers that ask for the results of `apply`. Such a reader
+ * replays the log from a snapshot, or from offset 0.
+ */
 import { LogError } from '../../log/index.ts'
 import { keepNothing } from '../encoding/snapshot-data.ts'
 import type { ReadSnapshot, SnapshotReader } from '../encoding/snapshot-data.ts'

@@ -1,4 +1,7 @@
-/** A log's named readers and the settings of its history, as a fold over stored entries. */
+/**
+ * The table of a log's named readers and retention settings, which is rebuilt by applying the
+ * stored entries in order.
+ */
 import type { ReaderStatus } from './contracts.ts'
 
 export interface Settings {

@@ -1,4 +1,4 @@
-/** What a read of either log returns. */
+/** The records that a read of an embedded or a replicated log returns. */
 import { LogError } from '../../log/index.ts'
 import type { RecordView } from '../../records/index.ts'
 
