@@ -1,4 +1,4 @@
-/** The options that the calls of an open log know. */
+/** The names of the options that each method of an open log accepts. */
 import type {
   IterateOptions,
   OptionNames,

@@ -1,5 +1,6 @@
 /**
- * Yields the items of each chunk. At an item that is not valid any more, it skips to the next chunk.
+ * Turns an async generator of chunks into an iterator over the chunks' items. When an item is no
+ * longer valid, the iterator skips the rest of that chunk.
  *
  * Resuming an async generator costs more than decoding a small record. So `next` takes an item from
  * the current chunk by itself, unless an earlier call is still running in the generator.

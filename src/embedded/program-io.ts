@@ -1,4 +1,7 @@
-/** The option `io`: its default, and a program's own disk as the engine calls it. */
+/**
+ * Provides the default of the option `io`, and adapts a disk that a program passes in `io` to the
+ * interface that the storage engine calls.
+ */
 import { isAbsolute } from 'node:path'
 import {
   diskAtRealPath,

@@ -1,6 +1,7 @@
 /**
- * Stores an embedded log's {@link RetentionTable} in the file `readers`, which each change replaces.
- * It has the format of a snapshot at offset 0, whose data is a JSON array of entries.
+ * Stores an embedded log's {@link RetentionTable} in the file `readers`, which is replaced whenever
+ * the table changes. The file has the format of a snapshot at offset 0, whose data is a JSON array
+ * of entries.
  */
 import { DiskError, replaceAtomically } from '../io/index.ts'
 import type { Disk } from '../io/index.ts'

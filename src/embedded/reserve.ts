@@ -1,12 +1,13 @@
 /**
  * Keeps an embedded log able to free space on a full disk. Removing a reader, trimming and opening
- * all write small files, so the file `highwater.reserve` holds room for them. Records never get that
- * room: appends are refused until the file is whole again.
+ * all write small files, so the file `highwater.reserve` reserves space for those files. Records
+ * never use that space: appends are refused until the reserve file has its full size again.
  *
- * A log gets its reserve only once its records and snapshots are larger than that, because a program
- * may keep thousands of small logs.
+ * A log gets its reserve only once its records and snapshots are larger than the reserve, because a
+ * program may keep thousands of small logs.
  *
- * Unlike a broker's reserve (`disk/reserve.ts`), it has no timer, and no append waits for statfs.
+ * Unlike a broker's reserve (`disk/reserve.ts`), this reserve has no timer, and no append waits for
+ * statfs.
  */
 import { DiskError, ForwardingDisk } from '../io/index.ts'
 import type { Disk, DiskFile, DiskSpace, OpenMode } from '../io/index.ts'

@@ -1,4 +1,7 @@
-/** What the commands show of a log in a directory, and do to it. No library loads this. */
+/**
+ * Lets the command line describe and modify an embedded log's directory. The libraries that
+ * programs import do not load this code.
+ */
 export { describeDirectory } from './directory.ts'
 export { operateDirectory } from './operated-directory.ts'
 export { readStoreInDirectory } from './read-store.ts'

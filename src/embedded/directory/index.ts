@@ -1,4 +1,4 @@
-/** What other rooms need of an embedded log's directory, to back it up, restore it or move it. */
+/** What other modules need of an embedded log's directory, to back it up, restore it or move it. */
 export {
   BACKUP_STATE_FILE,
   BACKUP_TRUNCATION_MARKER_FILE,

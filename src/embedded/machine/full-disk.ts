@@ -1,10 +1,12 @@
 /**
- * A store's way back from a full disk. Only a snapshot frees space, and it needs room itself, as do the
- * deletions that make it smaller.
+ * Lets a store recover from a full disk. Only a snapshot frees disk space, because the log can be
+ * trimmed afterwards. But the snapshot needs space itself, and so do the transactions that delete
+ * rows to make the snapshot smaller.
  *
- * That room is the *fallback*: the older of the two snapshots, and the records up to the newer one. On a
- * full disk the store deletes the fallback, and takes a snapshot, which gives it a new one. If that
- * snapshot does not fit, the room is kept for deletions, and other writes are refused until one fits.
+ * The store gets that space by deleting its *fallback*: the older of its two snapshots, and the
+ * records up to the newer snapshot. The store then takes a snapshot, which makes the previous
+ * snapshot the new fallback. If the new snapshot does not fit, the freed space is kept for
+ * transactions that only delete, and other writes are refused until a snapshot fits.
  */
 import { isDiskFull, LogError } from '../../log/index.ts'
 import type { AppliedState } from '../../machine/index.ts'
@@ -12,7 +14,7 @@ import type { OpenedLog } from '../log.ts'
 
 /** A snapshot that does not fit fills the disk for a moment, so it is rarely tried without a reason. */
 const RETRY_MS = 60_000
-/** It is a reason that the free space has grown so much in relation to the state. */
+/** A snapshot is retried early if the ratio of free space to state size grows by this factor. */
 const ROOM_FACTOR = 1.1
 /** No snapshot is so many times as large as the estimate of its size. */
 const ROOM_MAX = 3
@@ -32,7 +34,10 @@ export class FullDisk {
     this.#snapshot = snapshot
   }
 
-  /** Commits wait for this, so that they do not take the room. Null if nothing runs. It never rejects. */
+  /**
+   * Commits wait for this, so that they do not use the freed space. Null if nothing runs. It never
+   * rejects.
+   */
   get running(): Promise<unknown> | null {
     return this.#running.size === 0 ? null : Promise.all(this.#running)
   }
@@ -98,7 +103,8 @@ export class FullDisk {
   #noteShortage(): void {
     const retryAtMs = this.#log.io.clock.monotonicMs() + RETRY_MS
     const roomPerByte = this.#roomPerByte
-    // With so much room the cause is a quota, or has passed. To keep the room would not help then.
+    // With this much free space, the cause is a quota or has passed. Refusing writes would not
+    // help.
     this.#shortage = roomPerByte < ROOM_MAX ? { roomPerByte, retryAtMs } : null
   }
 

@@ -1,7 +1,7 @@
 /**
- * Where an embedded state machine notes why it or its snapshots have stopped, for `highwater log
- * describe`. The calls are synchronous, because the program may exit next.
- * They ignore disk errors, which would hide the cause.
+ * The file in which an embedded state machine records why it has stopped, or why its snapshots
+ * fail. `highwater log describe` shows the reason. The functions are synchronous, because the
+ * program may exit right afterwards. They ignore disk errors, which would hide the original cause.
  */
 import { decodeStop, encodeStop } from '../../base/index.ts'
 import type { MachineStop, StopKind } from '../../base/index.ts'

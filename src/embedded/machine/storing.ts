@@ -1,6 +1,7 @@
 /**
- * The changes that an embedded machine has given to its log. Those of one flush are handed back in
- * one step, so that none needs a promise of its own.
+ * Tracks the changes that an embedded state machine has passed to its log and has not yet applied.
+ * All changes of one flush are handed back to the machine in one step, so that a change needs no
+ * promise of its own.
  */
 import type { AsyncResource } from 'node:async_hooks'
 import type { Clock } from '../../io/index.ts'
