@@ -1,3 +1,4 @@
+/** The storage engine: partition logs in Apache Kafka's on-disk format. See README.md. */
 export { syncAncestors } from './dirs/log-dir.ts'
 export type { AppendOptions } from './write/append.ts'
 export { cleanerWith } from './compaction/cleaner.ts'

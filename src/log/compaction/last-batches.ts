@@ -1,7 +1,7 @@
 /**
  * Finds the last committed batch of each producer. A compaction retains its header, which tells a
  * new follower the producer's epoch and sequence number. An uncommitted batch cannot take its place,
- * because a truncation may remove that.
+ * because a truncation may remove an uncommitted batch.
  */
 import { isControl, lastOffsetOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'

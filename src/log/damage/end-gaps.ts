@@ -1,6 +1,7 @@
 /**
- * Tells a segment of a compacted log that has lost whole batches at its end from one that was
- * compacted. Both leave an "end gap": offsets between its last batch and the next segment.
+ * Distinguishes a segment that has lost whole batches at its end from a segment whose last batches
+ * were removed by compaction. Both leave an "end gap": offsets between its last batch and the next
+ * segment.
  *
  * Highwater begins each segment where the previous one ends, and its cleaner retains a segment's
  * last batch. So an end gap is damage, unless the log lists it. Listed are the gaps that Apache

@@ -4,8 +4,8 @@
  * is then missing, or begins too late, and a repair would refuse the right batches for ever.
  *
  * Two replicas that both have a record of one epoch have the same records before it (KIP-101). So
- * another replica's epochs are believed as soon as its batches reach the next epoch that this log
- * knows.
+ * another replica's epochs are trusted as soon as that replica's batches reach the next epoch that
+ * this log knows.
  */
 import { BatchWalker, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'

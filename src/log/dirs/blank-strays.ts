@@ -1,6 +1,7 @@
 /**
- * Removes a `…-stray` directory that has nothing to keep. A power cut before a new partition's first
- * flush leaves such a directory: its topic id is lost, so the partition gets a new one.
+ * Removes a `…-stray` directory that contains no records. A power cut before a new partition's
+ * first flush leaves such a directory: the directory's topic id is lost, so the node renames it to
+ * a stray and creates a new directory for the partition.
  */
 import { DiskError, nextTurn } from '../../io/index.ts'
 import type { AsyncDisk, Clock } from '../../io/index.ts'

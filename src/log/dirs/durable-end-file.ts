@@ -1,10 +1,11 @@
 /**
  * `highwater.flushed` holds an offset below which an embedded log's records are durable. A commit
- * that bypasses the journal is only in its segment, so without this file recovery would take damage
- * to it for a torn write, and cut it off. A broker has no such file.
+ * that bypasses the journal is only in its segment, so without this file recovery would mistake
+ * damage to that commit for a torn write, and truncate the commit. A broker has no such file.
  *
- * Commits write the file but never fsync it, which would double their time. So it is exact after a
- * crash of the process, and may be too low or missing after a power cut. It is never too high.
+ * Commits write the file but never fsync it, which would double their time. So the offset is exact
+ * after a crash of the process, and may be too low or missing after a power cut. It is never too
+ * high.
  */
 import { crc32c } from '../../base/index.ts'
 import { DiskError, replaceAtomically } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** Flushes one byte. That is the same work on every node, so their disks can be compared by it. */
+/**
+ * Probes a log dir's disk by writing and fsyncing one byte. The work is the same on every node, so
+ * the durations show how the nodes' disks compare.
+ */
 import type { AsyncDisk } from '../../io/index.ts'
 import { PROBE_FILE } from '../names.ts'
 import type { DirHealth } from './dir-health.ts'

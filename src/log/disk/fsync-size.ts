@@ -1,7 +1,8 @@
 /**
- * Learns from the fsyncs of segments how many bytes their device writes in a few milliseconds.
- * Commits wait behind all that an fsync writes, so the commit journal sizes its work by this. No
- * record's durability depends on it. Does no I/O.
+ * Estimates, from the fsyncs of segments, how many bytes a device writes in a few milliseconds. A
+ * commit has to wait for everything that a running fsync writes, so the commit journal uses this
+ * estimate to limit the size of its fsyncs. No record's durability depends on the estimate. Does no
+ * I/O.
  */
 
 /** A cloud's volume takes about this long for the least size. */

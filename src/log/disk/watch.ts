@@ -1,6 +1,6 @@
 /**
  * Tells the operator, or an embedded log's program, that the disk of a log dir hangs or is slow. It
- * looks once a second while the disk is in use, and decides nothing.
+ * checks once a second while the disk is in use, and only reports: it takes no action.
  *
  * It measures a wait by how many of these checks have seen it, and not by the clock. So a process
  * that was paused does not report the pause as a hanging disk.

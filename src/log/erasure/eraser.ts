@@ -1,6 +1,6 @@
 /**
  * Removes deleted records from the disk: from the first segment of each log, and from the commit
- * journals. It does that once a day, and when it is asked to.
+ * journals. It does that once a day, and on request.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

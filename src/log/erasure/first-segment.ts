@@ -1,6 +1,7 @@
 /**
  * Removes the records below a log's start from its files. Whole segments are deleted as soon as the
- * start passes them. The segment that holds the start is replaced here by a copy that begins there.
+ * start passes them. The segment that holds the start is replaced here by a copy that begins at the
+ * log's start.
  */
 import { present } from '../../base/index.ts'
 import {

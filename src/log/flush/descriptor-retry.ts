@@ -7,9 +7,10 @@ const BACKOFF_MS = 10
 const ATTEMPTS_MAX = 3000
 
 /**
- * Repeats a flush that could not open a file, which is no failed fsync. It is for flushes
- * that no caller can repeat: the caller of an embedded log would append the records a second time,
- * and a log that is deleted or set aside has no later flush.
+ * Repeats a flush that could not open a file, for lack of file descriptors. Unlike a failed fsync,
+ * that is safe to retry. Use it for flushes that no caller can repeat: the caller of an embedded
+ * log would append the records a second time, and a log that is deleted or set aside has no later
+ * flush.
  */
 export async function retryWithoutDescriptors(
   { clock, writer }: LogDirContext,

@@ -1,5 +1,5 @@
 /**
- * What this process knows about the aborted transactions of a log, from the markers that it has
+ * The in-memory list of a log's aborted transactions, built from the markers that this process has
  * appended or read. Does no I/O: read/aborts.ts reads the markers, and says why no index is used.
  */
 import type { AbortedTxn } from '../segments/txn-index.ts'

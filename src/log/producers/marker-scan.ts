@@ -1,4 +1,7 @@
-/** What a pass over a range of stored batches has learned of their transactions. Does no I/O. */
+/**
+ * The state of a scan that finds out how the transactions in a range of stored batches have ended.
+ * Does no I/O.
+ */
 import {
   isAbortMarker,
   isControl,

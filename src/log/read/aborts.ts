@@ -2,10 +2,11 @@
  * Finds the aborted transactions among the batches of a read, for read_committed. The generators
  * here yield file reads (disk/read-steps.ts).
  *
- * Apache Kafka asks the transaction indexes. But nothing shows that one of those is missing, short
- * or old, and readers would then get aborted records. So the markers decide. The log remembers
- * those that it has appended lately. For older batches it reads on until each of their transactions
- * has ended. All readers share what these scans have learned (producers/marker-scan.ts).
+ * Apache Kafka reads the transaction indexes. But a missing, truncated or outdated index cannot be
+ * detected, and readers would then get aborted records. So Highwater uses the transaction markers
+ * in the log. The log remembers the markers that it has appended recently. For older batches, it
+ * scans forward until each of their transactions has ended. All readers share the results of these
+ * scans (producers/marker-scan.ts).
  */
 import { NO_ITEMS } from '../../base/index.ts'
 import { hasTransactionalBatch } from '../../records/index.ts'

@@ -3,7 +3,8 @@
  * version 0 (int16), producer id, first offset, last offset (the marker), last stable offset at the
  * time of the abort (int64 each). The file does not exist until the segment has an aborted
  * transaction (org.apache.kafka.storage.internals.log.AbortedTxn). The log keeps it for Apache
- * Kafka. Its own readers go by the markers, unless those are corrupt (read/aborts.ts).
+ * Kafka. Highwater's reads use the transaction markers instead, unless the markers are corrupt
+ * (read/aborts.ts).
  *
  * The generator methods yield file reads (disk/read-steps.ts), which may run on the event loop if
  * `inPageCache` is true.

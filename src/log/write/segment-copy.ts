@@ -1,8 +1,8 @@
 /**
  * Prepares a truncation inside a batch. Rewriting that batch in place could tear the records that
  * must stay. So its segment is copied up to the new end, and the truncation renames the copy over
- * it. A crash, and a reader in another process, find either the old file or the new one. Opening
- * the log removes a copy that is left over, as it does after a compaction.
+ * the segment. A crash, and a reader in another process, find either the old file or the new one.
+ * Opening the log removes a copy that is left over, as it does after a compaction.
  */
 import { readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
