@@ -1,7 +1,8 @@
 /**
- * A replica that a reassignment adds starts empty. Its broker may still have the folder of an earlier
- * assignment, but no leader has kept tombstones and markers for that copy since, so it would bring
- * deleted keys back. The folder becomes a stray, and a stray does not return as an added replica.
+ * Makes sure that a replica which a reassignment adds starts with an empty log. The broker may
+ * still have the partition's directory from an earlier assignment. But the leaders have not kept
+ * tombstones and transaction markers for that old copy, so using the copy would bring deleted keys
+ * back. The old directory becomes a stray, and a stray is never reused for an added replica.
  */
 import { directoryIds } from '../metadata/index.ts'
 import type { PartitionImage } from '../metadata/index.ts'

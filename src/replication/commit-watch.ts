@@ -1,6 +1,6 @@
 /**
- * Finds the partitions whose commits stand still, for the operator. It looks only at leaders with
- * uncommitted records, at the failure detector's ticks.
+ * Finds the partitions whose high watermark is stuck, so that the operator can be told. The check
+ * runs at each tick of the failure detector, and looks only at leaders with uncommitted records.
  */
 import { someOf, stalledCommitsText } from '../base/index.ts'
 import type { StalledCommits } from '../base/index.ts'

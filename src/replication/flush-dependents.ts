@@ -1,4 +1,8 @@
-/** Whether a topic flushes may depend on the brokers' racks, and on other topics: see `metadata/configs/flush-rules.ts`. */
+/**
+ * Finds the topics whose flush behaviour a metadata change may affect indirectly. Whether a topic
+ * flushes before it acknowledges can depend on the brokers' racks and on other topics: see
+ * `metadata/configs/flush-rules.ts`.
+ */
 import { queueOfTopic, topicsOfQueue } from '../base/index.ts'
 import {
   flushesTransactionsIn,

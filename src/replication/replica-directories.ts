@@ -72,7 +72,8 @@ export class ReplicaDirectories {
    */
   reportAside(topicId: Uuid, index: number, cause: AsideCause): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    // A sick disk is reported again and again, so it need not replace a report that matters more.
+    // A degraded disk is reported again and again, so it need not replace a report that matters
+    // more.
     if (cause !== 'full' && this.#assignments.isQueued(topicId, index)) return
     const { FULL: full, HANGING: hanging, SLOW: slow } = directoryIds
     this.#assignments.enqueue(topicId, index, { full, hanging, slow }[cause])

@@ -1,15 +1,18 @@
 /**
- * Takes a replica out of its in-sync replica set (ISR) when its disk holds up the others: it is
- * full, hangs, or is much slower than theirs. If the replica leads, the controller elects another.
+ * Takes a replica out of its in-sync replica set (ISR) when its disk delays the other replicas: the
+ * disk is full, hangs, or is much slower than their disks. If the replica is the leader, the
+ * controller elects another leader.
  *
  * Kafka's protocol has one way for a replica to remove itself: it tells the controller that its log
- * dir is offline (KIP-858). It names a reserved directory id, which shows the cause. It goes on
- * fetching, and no leader lets it rejoin until it has reported its real log dir again.
+ * dir is offline (KIP-858). The report names a reserved directory id, which shows the cause. The
+ * replica keeps fetching, and no leader lets it rejoin until it has reported its real log dir again.
  *
- * - A full disk shows when an append fails, so a replica without new records stays. It reports its
- *   real log dir again at once, because it cannot catch up without space.
- * - A replica on a hanging or slow disk may well catch up. So it stays aside until the disk is well,
- *   or the others need it. They need a second copy, unless this disk hangs right now.
+ * - A full disk is noticed when an append fails, so a replica without new records stays in the ISR.
+ *   A replica that leaves reports its real log dir again at once, because it cannot catch up
+ *   without free space anyway.
+ * - A replica on a hanging or slow disk may well catch up. So it withholds its real log dir until
+ *   the disk is healthy, or until the ISR has too few healthy replicas without it. While the disk
+ *   hangs, the replica stays out as long as the partition has a leader.
  */
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
@@ -39,7 +42,7 @@ import type { EffectiveTopicConfig } from './policy.ts'
  */
 const STAGGER_MS = 150
 
-/** A disk of this node that hangs or is slow, or has not been well for long. */
+/** A disk of this node that hangs or is slow, or has only recently become healthy again. */
 export interface SickDisk {
   readonly cause: DiskVerdict['cause']
   readonly hangsNow: boolean
@@ -50,7 +53,9 @@ export interface SickDisk {
 export interface StepAsideEnv {
   readonly logs: LogManager
   settings(): BrokerSettings
-  /** Null if the log dir is well. A log without one yet is sick if all log dirs are. */
+  /**
+   * Null if the log dir is healthy. A log that has no log dir yet is degraded if all log dirs are.
+   */
   sickDiskOf?(logDir: string | null): SickDisk | null
   readonly nodeId: number
   readonly clock: Clock
@@ -108,7 +113,7 @@ export class StepAside {
   }
 
   /**
-   * Call this regularly while a disk is sick, and once more when it is well.
+   * Call this regularly while a disk is degraded, and once more when it is healthy.
    *
    * @param mayLeave false unless the active controller is known to check the limits again
    */
@@ -130,7 +135,9 @@ export class StepAside {
     }
   }
 
-  /** True if the replica has stepped aside, and must not report its real log dir yet. */
+  /**
+   * True if the replica has taken itself out of the ISR, and must not report its real log dir yet.
+   */
   staysAside(topic: string, image: PartitionImage): boolean {
     const { nodeId } = this.#env
     if (asideCauseOf(image, nodeId) === null || image.isr.includes(nodeId)) return false

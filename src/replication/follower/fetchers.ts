@@ -3,7 +3,7 @@
  * for each leader broker: for the partitions with `flush.before.ack`, for those with transactions,
  * and for the others. In the first two a follower fsyncs before its next fetch, which must not delay
  * the other partitions.
- * Each log dir has its own fetchers, so that a sick disk does not hold up a sound one.
+ * Each log dir has its own fetchers, so that a degraded disk does not delay a healthy disk.
  */
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { Fetcher } from './fetcher-driver.ts'

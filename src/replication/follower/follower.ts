@@ -380,7 +380,7 @@ export class Follower {
    * be there. Half of `delete.retention.ms` is the margin for the clocks of producers.
    *
    * This log ends below the high watermark, so `min.insync.replicas` others have all its records. If
-   * those are two or more, it is emptied, which needs no room for a second copy.
+   * those are two or more, it is emptied, which needs no space for a second copy.
    */
   #copyAgainIfOld(highWatermark: number): FetcherAction {
     if (this.#clock.monotonicMs() < this.#nextRecopyMs) return 'backOff'

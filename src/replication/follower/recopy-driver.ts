@@ -1,6 +1,6 @@
 /**
- * Replaces the records of a follower's compacted log with its leader's, in one atomic step. Unlike
- * emptying the log first, that never leaves the leader with the only copy of old records.
+ * Replaces the records of a follower's compacted log with the leader's records, in one atomic step.
+ * Unlike emptying the log first, that never leaves the leader with the only copy of old records.
  */
 import { expectedErrorMessage } from '../repair/repair-driver.ts'
 import type { RepairEnv } from '../repair/repair-driver.ts'

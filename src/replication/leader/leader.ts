@@ -193,7 +193,7 @@ export class Leader {
 
   /**
    * The smallest log start among the replicas that are alive or may be elected, as far as the leader
-   * knows. One that has stepped aside counts as down. Throws LogError.
+   * knows. A replica that has taken itself out of the ISR counts as down. Throws LogError.
    */
   get lowWatermark(): number {
     const { env, state } = this
