@@ -1,3 +1,4 @@
+/** Builds, reads, compresses and validates Kafka's record batches. See README.md. */
 export { buildBatch } from './encoding/build.ts'
 export type { BatchOptions, RecordDraft, RecordHeader } from './encoding/build.ts'
 export { checkProduced } from './gateway/check.ts'

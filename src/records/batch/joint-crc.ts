@@ -11,9 +11,10 @@
  * replaced: | previous CRC, 0 | 0      | 0            | magic | TO_ZERO | unchanged …
  * ```
  *
- * A batch that has another CRC leaves a difference, which no intact bytes after it can remove. So
- * one damaged batch is found whenever its own check would find it. The differences of several cancel
- * out once in 2^32 cases, which is as often as one CRC misses random damage.
+ * A batch whose bytes do not match its CRC leaves an error in the running CRC, which intact bytes
+ * after it cannot remove. So a single damaged batch is found whenever a separate check of its CRC
+ * would find it. The errors of several damaged batches cancel out once in 2^32 cases, which is as
+ * often as one CRC misses random damage.
  */
 import { crc32c } from '../../base/index.ts'
 import { AT, BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE } from './header.ts'

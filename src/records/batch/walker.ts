@@ -1,6 +1,6 @@
 /**
- * The rule for "the next batch is sound". Recovery, reads, the scrub, repair, followers and
- * `log verify` all use it.
+ * Validates the batches of a log one after another. Recovery, reads, the scrub, repair, followers
+ * and `log verify` all use this one definition of a valid batch.
  *
  * The CRC covers a batch from its attributes to its end. Four header fields lie before that, so
  * each needs a check of its own:

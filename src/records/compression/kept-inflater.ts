@@ -1,8 +1,9 @@
 /**
- * Decodes gzip or zstd with the same native decoder and into the same memory each time.
+ * Decodes gzip or zstd, reusing one native decoder and one output buffer for all batches.
  *
- * Node's public calls make a stream, a decoder and an output for each batch. So this drives a stream's
- * handle (`base/private-hooks.ts`). Where that is missing, all input is left to the public calls.
+ * Node's public functions create a stream, a decoder and an output buffer for each batch. To avoid
+ * that, this file calls the native handle of a zlib stream directly (`base/private-hooks.ts`). On a
+ * runtime without that handle, all input is decoded by the public functions.
  */
 import type { Transform } from 'node:stream'
 import { zlibDecoderOf } from '../../base/index.ts'

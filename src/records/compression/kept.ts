@@ -1,4 +1,4 @@
-/** What the decoders keep from one batch to the next. */
+/** The memory and decoders that decompression reuses from one batch to the next. */
 
 /**
  * The most output that kept memory takes. Clients fill a batch to about 1 MiB, some of them after

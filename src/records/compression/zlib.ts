@@ -82,7 +82,7 @@ export function tryZstd(bytes: Buffer, limitBytes: number): Buffer | null {
   const [frame] = frames
   if (frame === undefined || frames.length > 1 || frame.windowBytes > WINDOW_BYTES_MAX) return null
   // libzstd makes fewer checks if it has room for all that a frame declares. `inflate` gives such
-  // a frame less room, and must stay the judge of it.
+  // a frame less space, and only `inflate` may decide whether the frame is valid.
   if (frame.declaredBytes > Math.min(DECLARED_RATIO_MAX * frame.bytes.length, limitBytes))
     return null
   return keptZstd.inflate(frame.bytes, limitBytes)

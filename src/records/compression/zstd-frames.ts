@@ -1,9 +1,9 @@
 /**
  * Splits zstd data into its frames (RFC 8878, section 3.1), for their declared sizes and windows.
  *
- * It also rejects what the runtime's decoder would accept in silence. Node's ignores a last frame that
- * is cut short within its magic number. Deno's stops after the first frame, and returns partial output
- * for a truncated one.
+ * It also rejects what the runtime's decoder would silently accept. Node's decoder ignores a last
+ * frame that is cut short within its magic number. Deno's decoder stops after the first frame, and
+ * returns partial output for a truncated one.
  */
 import { ZSTD_FRAMES_MAX } from '../limits.ts'
 import { damaged } from './damage.ts'

@@ -1,4 +1,4 @@
-/** The input and result types of the gateway. */
+/** The input and result types of the gateway, which validates produced batches. */
 import type { Codec } from '../compression/codec.ts'
 import type { BatchHeader } from '../batch/header.ts'
 

@@ -1,6 +1,7 @@
 /**
- * The costly part of the gateway's check, CRC, decompressing and walking, as a function of the batch
- * alone. So another thread can do it, and the topic's rules are applied later, as they are then.
+ * The costly part of validating a produced batch: the CRC, decompression, and the pass over the
+ * records. The result depends only on the batch, so a worker thread can compute it. The topic's
+ * rules are applied to the result later, with the topic's configuration at that time.
  */
 import { AT, BATCH_HEADER_SIZE, CODEC_MASK, codecOf, readBatchHeader } from '../batch/header.ts'
 import { tryKept } from '../compression/compress.ts'
