@@ -1,6 +1,6 @@
 /**
- * A hold is an empty object by which a reader asks cleaning to wait. The reader replaces it by
- * one of a new name from time to time, so the hold of a reader that has died runs out.
+ * A hold is an empty object with which a reader asks cleaning to wait. The reader periodically
+ * replaces its hold with a hold of a new name, so the hold of a reader that has died expires.
  */
 import { StoreError } from '../io/index.ts'
 import type { Timer } from '../io/index.ts'

@@ -1,4 +1,7 @@
-/** Keeps an archive close behind its source: runs rounds, and starts anew after each failure. */
+/**
+ * Keeps an archive up to date with its source (a cluster or an embedded log). It runs rounds of
+ * copying, and starts again with a new writer after each failure.
+ */
 import { AssertionError, describeBug, present, retryDelayMs } from '../../base/index.ts'
 import { StoreError, within } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
@@ -51,7 +54,7 @@ export class Archiver {
   /** The last failure says that the archive is gone, or cannot be opened for damage. */
   #isArchiveLost = false
   #wake: (() => void) | null = null
-  /** A caller waits, or there is damage to mend, so the next round begins at once. */
+  /** A caller waits, or there is damage to repair, so the next round begins at once. */
   #isUrgent = false
   #isCleaning = false
   #line: Line | null = null
@@ -286,7 +289,7 @@ export class Archiver {
     this.#troubles = doubts
     this.#unfinished = unfinished
     if (doubts.length === 0) {
-      // Damage that was found during the round is mended by the next one.
+      // Damage that was found during the round is repaired by the next round.
       if (this.#check?.damageOf(this.#point) !== null) return
       this.#currentMs = readingMs
       this.#retryCount = 0

@@ -1,4 +1,7 @@
-/** The archiver's ways to its store and its source, which end when it stops. */
+/**
+ * Wraps the archiver's object store and source. The wrappers count the store's requests and
+ * uploaded bytes, and refuse all calls once the archiver has stopped.
+ */
 import type { ObjectStore } from '../../io/index.ts'
 import { ArchiveError } from '../errors.ts'
 import type { Source } from '../source.ts'

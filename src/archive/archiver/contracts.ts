@@ -1,3 +1,4 @@
+/** The options, events and status of the archiver. */
 import type { ArchiveIdentity, ArchiveKind } from '../format/identity.ts'
 import type { ForkCause } from '../format/lines.ts'
 import type { Gap, Point } from '../point.ts'
@@ -26,7 +27,7 @@ export type ArchiverEvent =
   | { readonly kind: 'point'; readonly point: Point }
   /** A hole is a gap that the source may still fill: it has the offsets, but cannot read them. */
   | { readonly kind: 'gap'; readonly gap: Gap; readonly isHole: boolean }
-  /** The check has found that the newest point cannot be restored. The archiver mends that. */
+  /** The check has found that the newest point cannot be restored. The archiver repairs it. */
   | { readonly kind: 'damage'; readonly message: string }
   /** The source has left its lines, and begins the line `id`. */
   | {

@@ -1,4 +1,7 @@
-/** Brings the archive's copy of one log up to the end that a reading has found, and fills its holes. */
+/**
+ * Brings the archive's copy of one log up to the end offset that the latest reading of the source
+ * has found, and fills the copy's holes (holes.ts).
+ */
 import { present, retryDelayMs } from '../../base/index.ts'
 import { Divergence } from '../errors.ts'
 import { sizeOf } from '../point.ts'

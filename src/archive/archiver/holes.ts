@@ -1,7 +1,9 @@
 /**
- * The holes of a log's copy: ranges between its start and its end that it lacks, because their
- * pack was damaged, or because the source cannot read them. A point lists them among its gaps, so the
- * next writer knows them too. The archiver asks for them until they are filled or the log drops them.
+ * Tracks the holes in the archived copy of a log. A hole is a range of offsets between the log's
+ * start and end that the copy lacks, because the range's pack was damaged or because the source
+ * cannot read the range. A point lists the holes among its gaps, so the next writer knows them too.
+ * The archiver requests each hole from the source until the hole is filled or the log has deleted
+ * the range.
  */
 import { readBatchHeader, verifyBatch } from '../../records/index.ts'
 import type { ArchivedLog, Gap } from '../point.ts'

@@ -1,6 +1,7 @@
 /**
- * Finds the line whose newest point the source descends from, or begins another. No other line is
- * written to or cleaned. README.md has the argument.
+ * Chooses the line (one of a source's archives) that the source may continue: the line from whose
+ * newest point the source descends. If there is no such line, it begins a new line. No other line
+ * is written to or cleaned. README.md explains why this is safe.
  */
 import { isoTime } from '../../base/index.ts'
 import type { ObjectStore } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** What the next point will hold. It lives as long as one writer, and goes on from that one's last point. */
+/**
+ * The in-memory state of the logs and files that the next point will hold. A `Mirror` lives as long
+ * as one `ArchiveWriter`, and starts from that writer's last point.
+ */
 import { AssertionError, inChunksOf } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { BadPack } from '../checking/faults.ts'

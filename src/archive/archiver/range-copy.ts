@@ -1,4 +1,7 @@
-/** Turns a range of a log into extents, answer by answer. */
+/**
+ * Copies a range of a log into extents (blocks of batches in the archive), one fetch response at a
+ * time.
+ */
 import { assert } from '../../base/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'

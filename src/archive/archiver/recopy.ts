@@ -1,13 +1,15 @@
 /**
- * Copies offsets that the archive has already, to replace their extents.
+ * Copies a range of offsets that the archive already has from the source again, to replace the
+ * range's extents.
  *
- * A copy that begins at the log's start may differ from the old one: what compaction has removed, it
- * has removed for later records. But if it takes so long that a tombstone can expire, it may hold a
- * value and lack that value's tombstone. Then it counts only if a second look finds the same records:
- * a value that is still there had its tombstone, if any, during the whole first look.
+ * A new copy that begins at the log's start may have fewer records than the old copy, because
+ * compaction removes only records that later records supersede. But if copying takes so long that a
+ * tombstone can expire, the new copy may hold a value and lack that value's tombstone. Such a copy
+ * is used only if a second read of the range finds the same number of records: if a value is still
+ * in the log then, its tombstone, if any, was in the log during the whole first read.
  *
- * A copy that begins later counts only if it lacks no record of the old one, because the extents
- * before it may hold values whose tombstones are gone.
+ * A new copy that begins after the log's start is used only if it has every record of the old copy,
+ * because the extents before the range may hold values whose tombstones the log has removed.
  */
 import { sizeOf } from '../point.ts'
 import type { Extent } from '../point.ts'
@@ -73,7 +75,7 @@ export class Recopy {
       this.#hasHoles = true
       this.#isSuspect ||= current.followsBatch && mayLackTombstone(this.beganMs, nowMs, tombstoneMs)
     }
-    // A copy that is of no use must take no room in a pack.
+    // A copy that will be discarded must take no space in a pack.
     if (scan.reached >= current.until && this.#lacksRecords(scan)) return { kind: 'changed' }
     if (current === this.copy) await current.keep(scan)
     else current.pass(scan)

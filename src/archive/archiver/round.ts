@@ -1,4 +1,7 @@
-/** One round: read the source, copy up to the reading, and write a point if there is need. */
+/**
+ * One round of the archiver: takes a reading (the start and end offsets of the source's logs),
+ * copies the logs up to those ends, and writes a point if one is needed.
+ */
 import { AssertionError, retryDelayMs } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'

@@ -1,9 +1,10 @@
 /**
- * Rids the archive of deleted bytes that share a pack with used ones. A sweep copies the used blocks
- * of such a pack to a new one, so that cleaning can take the old one.
+ * Removes deleted bytes that share a pack with bytes that are still in use. A sweep copies the used
+ * blocks of such a pack to a new pack, so that cleaning can delete the old pack.
  *
- * The new pack gets nothing else. So it is swept again only after one of these very blocks has gone,
- * and records that stay are not written for ever because others come and go.
+ * The new pack gets no other blocks. So it is swept again only after one of the copied blocks has
+ * become unused, and long-lived records are not rewritten again and again because of short-lived
+ * records in the same pack.
  */
 import { StoreError } from '../../io/index.ts'
 import { isDamage } from '../errors.ts'
@@ -71,7 +72,10 @@ export class Sweep {
     return copies
   }
 
-  /** Nothing if the store does not give them back. The check mends damage, and the next sweep tries again. */
+  /**
+   * Empty if the blocks cannot be read. Damage is repaired after the background check finds it, and
+   * the next sweep tries again.
+   */
   async #read(blocks: readonly Block[]): Promise<Map<Block, Buffer>> {
     const contents = new Map<Block, Buffer>()
     const inOrder = blocks.toSorted((a, b) => a.position - b.position)

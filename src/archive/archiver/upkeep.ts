@@ -1,8 +1,8 @@
 /**
- * Keeps a log's copy small: merges small extents, moves extents out of packs that are mostly unused,
- * refreshes a compacted log, and rids the first extent of deleted records. All of them copy a range
- * anew from the source. If compaction has changed a range in the middle of a log, the first two take
- * its bytes from the archive instead.
+ * Keeps the archived copy of a log small, by four tasks: merging small extents, moving extents out
+ * of packs that are mostly unused, copying a compacted log again, and removing deleted records from
+ * the first extent. Each task copies a range from the source again. If compaction has changed a
+ * range in the middle of a log, merging and moving read the range from the archive instead.
  */
 import { present, retryDelayMs } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'

@@ -29,7 +29,7 @@ async function expectWell(rig: Rig): Promise<void> {
   expect(state.get('file')).toBe(rig.source.file)
 }
 
-describe('damage in the archive is found and mended', () => {
+describe('damage in the archive is found and repaired', () => {
   const at = (rig: Rig, folder: string, index: number) => rig.store.keys(folder).at(index) ?? ''
   const objects: Array<[string, (rig: Rig) => string]> = [
     ['the first pack', (rig) => at(rig, 'packs/', 0)],
@@ -134,7 +134,7 @@ describe('damage in the archive is found and mended', () => {
     expect(rig.point.gaps).toMatchObject([{ log: 'plain', offset: 1, offsetEnd: 2 }])
   })
 
-  it('a broken point does not count, also for the next archiver, until it is mended', async () => {
+  it('a broken point does not count, also for the next archiver, until it is repaired', async () => {
     const { rig, log } = await filled()
     log.isReachable = false
     rig.store.flip(...placeOfBatch(rig, 'plain', 2))
@@ -152,7 +152,7 @@ describe('damage in the archive is found and mended', () => {
 })
 
 describe('the status', () => {
-  it('has no point while a pack is cut short and the source cannot mend it', async () => {
+  it('has no point while a pack is cut short and the source cannot repair it', async () => {
     const { rig, log } = await filled(-1)
     const [key, position] = placeOfBatch(rig, 'plain', 2)
     log.isReachable = false

@@ -1,12 +1,13 @@
 /**
- * Makes sure in the background that the newest points can be restored. It does two things in turn:
+ * Checks in the background that the newest points can be restored. It alternates between two
+ * checks:
  *
- * - A look lists their objects. It is cheap, and finds within about a minute what is missing or
- *   has another size.
- * - A pass reads them, the newest pack first, and finds what is damaged. It begins once in each
- *   interval, and is spread out in time.
+ * - A "look" lists the points' objects. It is cheap, and finds within about a minute any object that
+ *   is missing or has the wrong size.
+ * - A "pass" reads the objects, the newest pack first, and finds damaged content. A pass begins once
+ *   in each check interval, and its reads are spread out in time.
  *
- * It only finds. The archiver mends: see `Mirror.leave`.
+ * This file only finds damage. The archiver repairs the damage: see `Mirror.leave`.
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { StoreError, within } from '../../io/index.ts'
@@ -391,7 +392,10 @@ export class Check {
     }
   }
 
-  /** Damage that is not mended yet keeps the stored progress back, so the next writer finds it too. */
+  /**
+   * Damage that is not repaired yet keeps the stored progress back, so the next writer finds it
+   * too.
+   */
   async #save(): Promise<void> {
     const progress = this.#progress
     const { last } = this.#writer

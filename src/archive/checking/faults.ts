@@ -1,4 +1,6 @@
-/** Finds out whether the objects that a point needs are what was written. */
+/**
+ * Checks that the objects which a point needs exist, and still have the content that was written.
+ */
 import { present } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'
 import { damaged, isDamage } from '../errors.ts'

@@ -1,4 +1,4 @@
-/** How far the check has come, and how fast it may go on. */
+/** The progress and the pace of the background check of an archive (check.ts). */
 import type { Folder } from '../folder.ts'
 import { CHECKS, checkName, parseCheckName } from '../format/names.ts'
 import type { CheckProgress } from '../format/names.ts'

@@ -1,4 +1,6 @@
-/** Implements {@link Backup}, where the members are documented. */
+/**
+ * The running backup of an embedded log. Implements {@link Backup}, which documents the members.
+ */
 import {
   BACKUP_STATE_FILE,
   LOG_INTERNALS,

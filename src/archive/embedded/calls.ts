@@ -1,4 +1,7 @@
-/** What all calls of a program share. */
+/**
+ * Helpers that the public functions of `highwater/log/backup` share: opening the object store,
+ * parsing the encryption key, converting errors, and reporting events.
+ */
 import { EMBEDDED_TOPIC } from '../../embedded/directory/index.ts'
 import type { LogEvent } from '../../embedded/index.ts'
 import { inMicrotask, nodeOpenObjectStore, withProcessKeptAlive } from '../../io/index.ts'

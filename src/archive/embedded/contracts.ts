@@ -1,4 +1,4 @@
-/** The backup of an embedded log, as a program sees it. */
+/** The public API of the backup of an embedded log (`highwater/log/backup`). */
 import type { LogEvent, LogIo } from '../../embedded/index.ts'
 import type { S3Settings } from '../../io/index.ts'
 import type { PointSummary } from '../point.ts'

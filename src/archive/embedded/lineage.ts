@@ -1,9 +1,12 @@
 /**
- * `backup.json` in the log's directory names its archive and the stores where that was begun. A restore
- * does not write it, so a restored log never continues the archive that it came from.
+ * Reads and writes the files that link an embedded log to its archive. `backup.json` in the log's
+ * directory has the archive's id, and the URLs of the stores in which the archive was created. A
+ * restore does not write this file, so a restored log never continues the archive that it came
+ * from.
  *
- * The stamps change at each run, and a watcher such as nodemon restarts a program that writes a `.json`
- * file. So they have a file of their own. Those in `backup.json` are from Highwater 0.5 or earlier.
+ * The stamps (format/stamps.ts) change at each run, and a watcher such as nodemon restarts a
+ * program that writes a `.json` file. So the stamps are kept in a separate file, `backup.stamps`.
+ * Stamps in `backup.json` were written by Highwater 0.5 or earlier.
  */
 import { BACKUP_STATE_FILE } from '../../embedded/directory/index.ts'
 import { writeDurably } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** An open embedded log as the archiver's source: its durable records, and its snapshots and readers as files. */
+/**
+ * Presents an open embedded log as the archiver's source. The archiver copies the durable records
+ * as a log, and the snapshots and the table of named readers as files.
+ */
 import {
   BACKUP_TRUNCATION_MARKER_FILE,
   decodeSnapshot,

@@ -1,4 +1,7 @@
-/** The options that each call knows. All take those of `startBackup`, so that they can share them. */
+/**
+ * The option names that each function of `highwater/log/backup` accepts. The functions that read an
+ * archive also accept the options of `startBackup`, so that a program can pass one object to all.
+ */
 import { optionsProblem } from '../../base/index.ts'
 import type { OptionNames } from '../../base/index.ts'
 import type { S3Settings } from '../../io/index.ts'

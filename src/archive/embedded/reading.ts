@@ -1,4 +1,4 @@
-/** Looks at the archives of logs. All these functions reject with BackupError. */
+/** Lists and verifies the archives of embedded logs. All functions reject with BackupError. */
 import { snapshotOffsetOf } from '../../embedded/directory/index.ts'
 import { nodeClock, nodeEntropy } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'

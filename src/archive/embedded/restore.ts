@@ -1,4 +1,7 @@
-/** Writes a log's directory from a point. A marker is written first and removed last. */
+/**
+ * Restores an embedded log's directory from a point. A marker file, which shows that the restore is
+ * incomplete, is written first and removed last.
+ */
 import { randomUuid } from '../../base/index.ts'
 import {
   EMBEDDED_IDENTITY,
@@ -165,7 +168,7 @@ async function begin(disk: Disk, path: string, archive: string, content: Content
     const stays = isSame && (name === LOG_NAME || content.files.has(name))
     if (!stays) await disk.removeAsync(`${path}/${name}`)
   }
-  // A marker must never vouch for the records of another point.
+  // Sync the removals first, so that the marker never lies beside the records of another point.
   await disk.syncDirectory(path)
   await writeDurably(disk, path, RESTORING_MARKER_FILE, marker)
 }

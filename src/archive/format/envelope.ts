@@ -1,6 +1,6 @@
 /**
- * What surrounds the body of a point or a claim: a magic number and the version before it, and a
- * checksum behind it. The body is compressed, then encrypted if there is a key.
+ * The envelope around the body of a stored point or claim: a magic number and the version before
+ * the body, and a checksum after it. The body is compressed, then encrypted if there is a key.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { crc32c } from '../../base/index.ts'

@@ -1,6 +1,7 @@
 /**
- * The fields that bodies are made of. The protocol's codecs do not fit: its varints end at 32 bits,
- * and its arrays at a million elements.
+ * Encodes and decodes the field types in the bodies of points and claims. The codecs of Kafka's
+ * protocol are not used, because their varints end at 32 bits and their arrays at a million
+ * elements.
  */
 import { assert, varint } from '../../base/index.ts'
 import { damaged } from '../errors.ts'

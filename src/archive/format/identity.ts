@@ -1,4 +1,7 @@
-/** `archive.json`: what an archive is. It is plain text, so that people and every version can read it. */
+/**
+ * Encodes and decodes `archive.json`, which identifies an archive. The file is plain text, so that
+ * people and every version of Highwater can read it.
+ */
 import { crc32c } from '../../base/index.ts'
 import { ArchiveError, damaged } from '../errors.ts'
 import { FORK_CAUSES } from './lines.ts'

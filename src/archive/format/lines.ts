@@ -1,6 +1,7 @@
 /**
- * The *lines* of one cluster or log: its archives, one for each history that its disks have had. The
- * first has the source's id, and the later ones add `.2`, `.3` and so on.
+ * Names the *lines* of a cluster or an embedded log. A source has one archive, called a line, for
+ * each history that its disks have had. The first line has the source's id, and later lines add
+ * `.2`, `.3` and so on.
  */
 
 /**

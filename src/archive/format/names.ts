@@ -1,6 +1,6 @@
 /**
  * The names of an archive's objects. Numbers have a fixed width, so that names compare as text in
- * the order in which a store lists them. Readers and cleaning pass over any other name.
+ * the order in which a store lists them. Readers and cleaning ignore any other name.
  */
 import { assert } from '../../base/index.ts'
 import type { PointSummary } from '../point.ts'

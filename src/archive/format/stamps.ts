@@ -1,7 +1,8 @@
 /**
- * A stamp is a name that a source stores with its own data before a point gets it. So a source that
- * lacks the stamp of a point has never been in that point's state. It is `RUN.N`, where `N` counts the
- * run's stamps, and stands for the earlier ones of that run too.
+ * A stamp is an id that a source stores with its own data before the archiver writes that id into a
+ * point. So a source that lacks a point's stamp has never been in that point's state. A stamp has
+ * the form `RUN.N`, where `N` counts the stamps of the writer's run. A source that has a stamp is
+ * treated as having the earlier stamps of that run too.
  */
 import type { PointContent } from '../point.ts'
 

@@ -1,6 +1,7 @@
 /**
- * Which points an archive has, from listings alone. The floor is the place of the oldest base that
- * cleaning keeps. What sorts before it is no point any more, even if its object is still there.
+ * Lists the points of an archive from the names of its objects, without reading any object. The
+ * floor marks the oldest base that cleaning keeps. An object that sorts before the floor no longer
+ * counts as a point, even if the object still exists.
  */
 import type { Folder } from '../folder.ts'
 import { BASES, CHANGES, FLOORS, isPlace, parsePointKey } from '../format/names.ts'

@@ -1,4 +1,4 @@
-/** Builds points from a base and its changes. */
+/** Rebuilds points by applying stored changes to the base (a complete point) before them. */
 import { present } from '../../base/index.ts'
 import { decodePoint, getObject } from '../archive.ts'
 import type { Archive } from '../archive.ts'

@@ -1,9 +1,10 @@
 /**
- * Reads the logs of a point around extents that are lost. The offsets of those are a hole. What
- * takes its place follows from the point and the lost extents alone, so all replicas get the same bytes:
+ * Reads the logs of a point although some of their extents are lost. The offsets of the lost
+ * extents form a hole. The hole is filled with the batches below, which depend only on the point
+ * and on which extents are lost, so all replicas get the same bytes:
  *
- * - An abort marker for each transaction that is open where the hole begins. Its own marker may
- *   have been in the hole, and the producer's next one would then decide it.
+ * - An abort marker for each transaction that is open where the hole begins. The transaction's real
+ *   marker may have been in the hole, and the producer's next marker would then commit or abort it.
  * - An empty batch over the other offsets, as compaction leaves them. So no offset is used again,
  *   and no replica takes the hole for damage of its own.
  */

@@ -1,6 +1,7 @@
 /**
- * Checks points and their packs, and lists the records that the points lack. It holds one chain's
- * state and a few packs at a time, and beyond that a few numbers for each point, pack and gap.
+ * Checks points and their packs, and lists the records that the points lack. It keeps in memory the
+ * state of one chain (a base and its changes) and a few packs at a time, and beyond that a few
+ * numbers for each point, pack and gap.
  */
 import { crc32c, present } from '../../base/index.ts'
 import { decodePoint, getClaim, getObject } from '../archive.ts'

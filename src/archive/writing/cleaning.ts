@@ -1,6 +1,6 @@
 /**
  * Deletes the points that have passed the retention, and the packs that only they needed. The order
- * of the steps is what makes it safe: README.md has the argument.
+ * of the steps is what makes it safe: README.md explains why.
  */
 import { present } from '../../base/index.ts'
 import { StoreError } from '../../io/index.ts'
@@ -87,7 +87,7 @@ export async function clean(
   }
 }
 
-/** For making room after a failure. If the store is still broken, the next run reports it. */
+/** Frees space after a failure. If the store is still broken, the next run reports it. */
 export async function ifPossible(work: () => Promise<unknown>): Promise<void> {
   try {
     await work()

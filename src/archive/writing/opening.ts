@@ -1,4 +1,7 @@
-/** Begins a run: finds or begins the archive, chooses the point to go on from, and claims its packs. */
+/**
+ * Begins a writer's run: finds or creates the archive, chooses the point to continue from, and
+ * claims that point's packs so that cleaning keeps them.
+ */
 import { getPoint, putBody } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'

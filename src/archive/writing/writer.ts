@@ -221,7 +221,10 @@ export class ArchiveWriter {
     if (this.#seenMs < sinceMs) await this.#findArchive()
   }
 
-  /** {@link close} after a failure. First it tries to delete what this run has stored in vain. */
+  /**
+   * {@link close} after a failure. First it tries to delete the packs of this run that no point
+   * uses.
+   */
   async abandon(): Promise<void> {
     this.#isAbandoned = true
     const { folder } = this.#archive
