@@ -62,8 +62,13 @@ function proseOf(root: string, page: string): string {
   return readFileSync(join(root, page), 'utf8').replaceAll(/^ *```.*?^ *```/gms, '')
 }
 
+/** By path. Hundreds of links lead to the longest pages. */
+const anchors = new Map<string, string[]>()
+
 function anchorsOf(root: string, page: string): string[] {
-  return (proseOf(root, page).match(/(?<=^#+ ).+/gm) ?? []).map(anchorOf)
+  return anchors.getOrInsertComputed(join(root, page), () =>
+    (proseOf(root, page).match(/(?<=^#+ ).+/gm) ?? []).map(anchorOf),
+  )
 }
 
 /** The anchor that GitHub gives to a heading. */
