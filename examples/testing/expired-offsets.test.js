@@ -1,8 +1,8 @@
 // A service whose offsets expire while it is switched off. Run it with `node --test`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Consumer, stringDeserializers } from '@platformatic/kafka'
 import { needsFaults, startCluster } from 'highwater/testing'
-import { Kafka, logLevel } from 'kafkajs'
 
 /**
  * The code under test welcomes each new customer. It relies on its offsets to do that only once.
@@ -10,17 +10,25 @@ import { Kafka, logLevel } from 'kafkajs'
  * @param {(customer: string) => void} welcome
  */
 async function startMailer(brokers, welcome) {
-  const client = new Kafka({
-    brokers,
+  const consumer = new Consumer({
     clientId: 'mailer',
-    connectionTimeout: 30_000,
-    logLevel: logLevel.NOTHING,
+    bootstrapBrokers: brokers,
+    connectTimeout: 30_000,
+    groupId: 'mailer',
+    deserializers: stringDeserializers,
+    maxWaitTime: 100,
   })
-  const consumer = client.consumer({ groupId: 'mailer', maxWaitTimeInMs: 100 })
-  await consumer.connect()
-  await consumer.subscribe({ topic: 'customers', fromBeginning: true })
-  await consumer.run({ eachMessage: async ({ message }) => welcome(String(message.value)) })
-  return consumer
+  const stream = await consumer.consume({
+    topics: ['customers'],
+    mode: 'committed',
+    fallbackMode: 'earliest',
+    autocommit: false,
+  })
+  const working = stream.forEach(async (message) => {
+    welcome(message.value)
+    await message.commit()
+  })
+  return { stop: () => Promise.all([working, stream.close()]).finally(() => consumer.close(true)) }
 }
 
 /**
@@ -34,7 +42,7 @@ async function runMailer(kafka) {
   try {
     await kafka.group('mailer').caughtUp()
   } finally {
-    await mailer.disconnect()
+    await mailer.stop()
   }
   return welcomed
 }

@@ -1,32 +1,37 @@
 // A consumer that must survive the death of a leader. Run it with `node --test`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Consumer, stringDeserializers } from '@platformatic/kafka'
 import { needsFaults, startCluster } from 'highwater/testing'
-import { Kafka, logLevel } from 'kafkajs'
 
 /**
  * The code under test adds up orders. Kafka may deliver a record twice, so it remembers their ids.
  * @param {string[]} brokers
  */
 async function startBilling(brokers) {
-  const client = new Kafka({
-    brokers,
+  const consumer = new Consumer({
     clientId: 'billing',
-    connectionTimeout: 30_000,
-    logLevel: logLevel.NOTHING,
+    bootstrapBrokers: brokers,
+    connectTimeout: 30_000,
+    retries: 30,
+    groupId: 'billing',
+    deserializers: stringDeserializers,
+    maxWaitTime: 100,
   })
-  const consumer = client.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
+  const stream = await consumer.consume({
+    topics: ['orders'],
+    mode: 'committed',
+    fallbackMode: 'earliest',
+    autocommit: false,
+  })
   const amounts = new Map()
-  await consumer.connect()
-  await consumer.subscribe({ topic: 'orders', fromBeginning: true })
-  await consumer.run({
-    async eachMessage({ message }) {
-      amounts.set(String(message.key), Number(message.value))
-    },
+  const working = stream.forEach(async (message) => {
+    amounts.set(message.key, Number(message.value))
+    await message.commit()
   })
   return {
     total: () => [...amounts.values()].reduce((sum, amount) => sum + amount, 0),
-    stop: () => consumer.disconnect(),
+    stop: () => Promise.all([working, stream.close()]).finally(() => consumer.close(true)),
   }
 }
 

@@ -1,8 +1,8 @@
 // An outbox that must not lose an order in a power cut. Run it with `node --test`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Producer, stringSerializers } from '@platformatic/kafka'
 import { needsFaults, startCluster } from 'highwater/testing'
-import { Kafka, logLevel } from 'kafkajs'
 
 /**
  * The code under test sends the rows of an outbox table, and deletes each when Kafka has it.
@@ -10,21 +10,20 @@ import { Kafka, logLevel } from 'kafkajs'
  * @param {string[]} brokers
  */
 async function drainOutbox(rows, brokers) {
-  const client = new Kafka({
-    brokers,
+  const producer = new Producer({
     clientId: 'outbox',
-    connectionTimeout: 30_000,
-    logLevel: logLevel.NOTHING,
+    bootstrapBrokers: brokers,
+    connectTimeout: 30_000,
+    serializers: stringSerializers,
+    idempotent: true, // also sets acks=all
   })
-  const producer = client.producer({ idempotent: true })
-  await producer.connect()
   try {
     for (let value = rows[0]; value !== undefined; value = rows[0]) {
-      await producer.send({ topic: 'orders', messages: [{ value }], acks: -1 })
+      await producer.send({ messages: [{ topic: 'orders', value }] })
       rows.shift()
     }
   } finally {
-    await producer.disconnect()
+    await producer.close()
   }
 }
 

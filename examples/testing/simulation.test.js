@@ -1,4 +1,6 @@
 // kafkajs in virtual time: the whole run repeats from its seed. Run it with `node --test`.
+// A simulation has no ports, and only kafkajs takes a socket factory. Give each of its sends the
+// records of one partition: it can lose some of a send to several.
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { simulate } from 'highwater/testing'

@@ -1,4 +1,4 @@
-/** The example of docs/concepts/transactions.md, and what the metrics say about it. */
+/** A transaction with records and offsets, and what the metrics say about it. */
 import kafkajs from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { metricsOf, startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'

@@ -95,9 +95,9 @@ async function emptyFolder(): Promise<Place> {
   return { folder, path: `${join(tools.folder, 'node_modules/.bin')}:${PATH}` }
 }
 
-/** A project with Highwater and kafkajs, whose commands are on the PATH. */
+/** A project with Highwater and the manual's Kafka client, whose commands are on the PATH. */
 async function installedProject(): Promise<Place> {
-  const kafkajs = `kafkajs@${manifest.devDependencies.kafkajs}`
-  const { folder } = await Project.copyOf('with-kafkajs', PATH, kafkajs)
+  const client = `@platformatic/kafka@${manifest.devDependencies['@platformatic/kafka']}`
+  const { folder } = await Project.copyOf('with-client', PATH, client)
   return { folder, path: `${join(folder, 'node_modules/.bin')}:${PATH}` }
 }

@@ -47,7 +47,12 @@ for (const runtime of OTHER_RUNTIMES) {
 async function install(runtime: OtherRuntime): Promise<Project> {
   const project = await Project.install(await pack(), await pathWithNode(process.versions.node))
   writeSmokeProject(project.folder)
-  await project.add(await pack(), ...smokePackages('linux'), `${runtime.from}@${runtime.version}`)
+  await project.add(
+    await pack(),
+    ...smokePackages('linux'),
+    'kafkajs@2.2.4',
+    `${runtime.from}@${runtime.version}`,
+  )
   const bin = temporaryFolder('runtime')
   const script = `#!/bin/sh\nexec '${programOf(project, runtime)}' ${runtime.run} "$@"\n`
   writeFileSync(join(bin, 'node'), script, { mode: 0o755 })

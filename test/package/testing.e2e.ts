@@ -35,29 +35,26 @@ const RUNNERS: Readonly<Record<string, Runner>> = {
   },
 }
 
+const README_CLIENT = '@platformatic/kafka'
 /** For each client, what its user changes in the README's example. */
 const CLIENTS: Readonly<Record<string, (example: string) => string>> = {
-  kafkajs: (example) => example,
-  '@platformatic/kafka': (example) =>
-    example
-      .replace(
-        "{ Kafka } from 'kafkajs'",
-        "{ Producer, stringSerializers } from '@platformatic/kafka'",
-      )
-      .replace(
-        /new Kafka.*/,
-        "new Producer({ clientId: 'shop', bootstrapBrokers: kafka.addresses, serializers: stringSerializers })",
-      )
-      .replaceAll("topic: 'orders', messages: [{", "messages: [{ topic: 'orders',")
-      .replace('await producer.connect()', '')
-      .replace('producer.disconnect()', 'producer.close()'),
+  [README_CLIENT]: (example) => example,
+  kafkajs: (example) =>
+    inKafkajsStyle(example, "{ Kafka } from 'kafkajs'", 'Kafka({ brokers: kafka.addresses })'),
   [CONFLUENT]: (example) =>
-    example
-      .replace("{ Kafka } from 'kafkajs'", `confluent from '${CONFLUENT}'`)
-      .replace(
-        /new Kafka\(.*?\)/,
-        "new confluent.KafkaJS.Kafka({ 'bootstrap.servers': kafka.bootstrap })",
-      ),
+    inKafkajsStyle(
+      example,
+      `confluent from '${CONFLUENT}'`,
+      "confluent.KafkaJS.Kafka({ 'bootstrap.servers': kafka.bootstrap })",
+    ),
+}
+
+function inKafkajsStyle(example: string, imported: string, client: string): string {
+  return example
+    .replace(/\{ Producer.*/, imported)
+    .replace(/new Producer[^]*?\}\)/, `new ${client}.producer()\n  await producer.connect()`)
+    .replaceAll("messages: [{ topic: 'orders',", "topic: 'orders', messages: [{")
+    .replace('producer.close()', 'producer.disconnect()')
 }
 
 let installed: Project
@@ -75,13 +72,13 @@ test("highwater/testing: jest's fake timers, the web console and the schema regi
 test('highwater/testing: the example suites', () => examplesPass(installed))
 
 for (const version of VERSIONS) {
-  test(`highwater/testing: Node ${version}, node:test, kafkajs`, async () => {
+  test(`highwater/testing: Node ${version}, node:test, ${README_CLIENT}`, async () => {
     await passes(installed.on(await pathWithNode(version)), NODE_TEST, readmeExample())
   })
 }
 
 for (const [client, adapt] of Object.entries(CLIENTS)) {
-  const tags = client === 'kafkajs' ? [] : ['long']
+  const tags = client === README_CLIENT ? [] : ['long']
   for (const [name, runner] of Object.entries(RUNNERS)) {
     test(`highwater/testing: ${name}, ${client}`, { tags }, async () => {
       if (client === CONFLUENT) await linkConfluent(installed)
@@ -110,7 +107,7 @@ async function passes(project: Project, runner: Runner, example: string): Promis
   const esm = example.replace("'node:test'", `'${module}'`)
   // @platformatic/kafka has no CommonJS build, so a CommonJS test must load it with import().
   const lazy = esm.replace(
-    /^import (.*) from ('@platformatic.*')\n+(test.*)/m,
+    /^import (.*) from ('@platformatic.*')\n([^]*?^test.*)/m,
     '$3\nconst $1 = await import($2)',
   )
   const flags = extension === 'cjs' && lazy !== esm ? ['--experimental-vm-modules'] : []

@@ -9,7 +9,7 @@ export const SMOKE_TIMEOUT_MS = 1_800_000
 
 /** What to install beside the tarball: the README's client, and for Windows a way to press Ctrl-C. */
 export function smokePackages(platform: NodeJS.Platform): string[] {
-  return ['kafkajs@2.2.4', ...(platform === 'win32' ? ['koffi@3.5.1'] : [])]
+  return ['@platformatic/kafka@2.20.0', ...(platform === 'win32' ? ['koffi@3.5.1'] : [])]
 }
 
 /** Makes an empty folder a project with the smoke test in it. Its packages are still to be installed. */

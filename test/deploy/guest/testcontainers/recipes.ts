@@ -38,11 +38,11 @@ async function node(folder: string, changes?: Changes): Promise<string[]> {
   const programs = await installFromNpm([
     '@testcontainers/kafka@12.2.0',
     'testcontainers@12.2.4',
-    'kafkajs@2.2.4',
+    '@platformatic/kafka@2.20.0',
   ])
   symlinkSync(dirname(programs), join(folder, 'node_modules'))
   const patient = {
-    'new Kafka({': '$& connectionTimeout: 3e5, authenticationTimeout: 3e5, retry: { retries: 15 },',
+    'connection = {': '$& connectTimeout: 3e5, requestTimeout: 3e5, retries: 60,',
   }
   return [process.execPath, save(folder, 'orders.mjs', { ...patient, ...changes })]
 }
@@ -60,9 +60,9 @@ async function securedNode(folder: string): Promise<string[]> {
       keystore: { content: Buffer.from('${readFileSync(store, 'hex')}', 'hex'), passphrase: 'store' },
     }).start()`,
     '(9093)': '(9096)',
-    'brokers:': `ssl: { ca: ${JSON.stringify(ca.certificate)} },
-      sasl: { mechanism: 'scram-sha-512', username: 'app', password: 'secret' },
-      brokers:`,
+    'bootstrapBrokers:': `tls: { ca: ${JSON.stringify(ca.certificate)} },
+      sasl: { mechanism: 'SCRAM-SHA-512', username: 'app', password: 'secret' },
+      bootstrapBrokers:`,
   })
 }
 
