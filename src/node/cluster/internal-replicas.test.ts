@@ -1,6 +1,11 @@
 /** Internal topics get their replicas also on brokers that first start after their creation. */
 import { expect, test } from 'vitest'
-import { alterReassignments, alterTopicConfigs, createTopic } from '../../client/admin/index.ts'
+import {
+  alterReassignments,
+  alterTopicConfigs,
+  createTopic,
+  throttleReassignments,
+} from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
 import { Producer } from '../../client/producer/index.ts'
 import {
@@ -158,7 +163,7 @@ test(
 )
 
 test(
-  'a leader sends 10 MiB a second to the added replicas, takes writes meanwhile, and a new controller finishes',
+  'a leader sends 10 MiB a second to the added replicas unless the operator sets a rate, takes writes meanwhile, and a new controller finishes',
   { tags: 'ci' },
   inCluster(async (cluster) => {
     await cluster.begin()
@@ -183,8 +188,13 @@ test(
     await write()
     await cluster.sleep(2_000)
     expect(cluster.copies([SCHEMAS_TOPIC])).toEqual(['1/1'])
+    // The operator's rate replaces the automatic one.
+    await throttleReassignments(cluster.client(), 1_000, () => {})
     await cluster.restartController()
     await cluster.sleep(15_000)
+    expect(cluster.copies([SCHEMAS_TOPIC])).toEqual(['1/1'])
+    await throttleReassignments(cluster.client(), 1e9, () => {})
+    await cluster.sleep(3_000)
     expect(cluster.copies([SCHEMAS_TOPIC])).toEqual(['3/2'])
   }),
 )
