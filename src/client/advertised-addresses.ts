@@ -1,7 +1,7 @@
 /**
- * Explains why a client that has reached a cluster cannot go on: the cluster names an address that
- * leads nowhere from here, as a container's own name does. A node that is down looks the same, so the
- * error keeps its kind, and callers retry as before.
+ * Explains the error when a client has reached a cluster, but cannot connect to an address that the
+ * cluster advertises, such as a container's internal host name. A node that is down causes the same
+ * error, so the explanation does not change the error's class, and callers still retry.
  */
 import type { Clock } from '../io/index.ts'
 import { isAuthenticationFailure } from './errors.ts'

@@ -1,6 +1,8 @@
 /**
- * For a request that is sent before its answer is needed, so that it shares a round trip. Its error is
- * thrown where the answer is awaited, and nowhere if an earlier check has failed. So errors keep their order.
+ * Wraps a request that is sent before its response is needed, so that it shares a round trip with
+ * other requests. A failure is thrown only where the response is awaited, and is dropped if an
+ * earlier check has failed. So the caller sees errors in the same order as with sequential
+ * requests.
  */
 export function askAhead<T>(answer: Promise<T>): Promise<T> {
   answer.catch(() => {})

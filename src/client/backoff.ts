@@ -1,4 +1,4 @@
-/** The one rule for retries: growing pauses with jitter, until a time limit or a signal. */
+/** The client's retry policy: growing pauses with jitter, until a time limit or an abort signal. */
 import { retryDelayMs } from '../base/index.ts'
 import { unlessAborted } from '../io/index.ts'
 import type { Entropy } from '../io/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Keeps a client with one cluster. A machine that was wiped comes back at its old address as an empty
- * cluster of its own, where a program would create its topics again and see none of its records.
+ * Binds a client to one cluster id, and refuses connections to any other cluster. A machine that
+ * was wiped comes back at its old address as a new, empty cluster. A program that connected to that
+ * cluster would create its topics again and find none of its records.
  */
 import { within } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'

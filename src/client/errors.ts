@@ -1,3 +1,5 @@
+/** The client's error classes, and the test for which errors are worth a retry. */
+
 import {
   errorCodes,
   errorMessage,
@@ -23,7 +25,10 @@ export class KafkaError extends Error {
   }
 }
 
-/** A check before an operation has found that a right is missing, so no node has logged a denial. */
+/**
+ * A check before an operation has found that a permission is missing, so no node has logged a
+ * denial.
+ */
 export class MissingRightError extends KafkaError {}
 
 /** Throws {@link KafkaError} unless `errorCode` is 0. */

@@ -1,4 +1,4 @@
-/** By these names tools know the parts of a job queue (`src/queue`). */
+/** The names by which tools recognize the parts of a job queue (`src/queue`). */
 
 export const JOB_QUEUE_CLIENT_ID = 'highwater-queue'
 

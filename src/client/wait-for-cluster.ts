@@ -1,4 +1,7 @@
-/** The first request of a library's client, which tells a restarting node from wrong options. */
+/**
+ * Retries the first request of a library's client while a node may be restarting, and gives up
+ * early if the failures suggest wrong connection options.
+ */
 import { retry } from './backoff.ts'
 import type { ClusterClient } from './cluster-client.ts'
 import { isRetriable, wasClosedByBroker } from './errors.ts'

@@ -1,4 +1,4 @@
-/** The replicas of one broker: its role in each, and where their bytes lie. Pure. */
+/** Lists one broker's replicas, with the role of each: leader, in sync or out of sync. Pure. */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import type { PartitionState } from './topic-partitions.ts'

@@ -1,8 +1,9 @@
 /**
- * Reads the offsets of many groups and partitions with few requests. The requests are small, and
- * a node gets at most two at a time, so that the broker can serve others.
+ * Reads the offsets of many groups and partitions with few requests. The requests are small, and a
+ * node gets at most two at a time, so that the broker can serve other clients.
  *
- * Nothing is retried here. What fails is left out, and the caller asks for it separately.
+ * Nothing is retried here. An offset that cannot be read is left out of the result, and the caller
+ * asks for that offset separately.
  */
 import { PartitionMap, partitionName, slices } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

@@ -1,4 +1,4 @@
-/** Says what a change of settings would destroy: values that are removed, and records. */
+/** Describes what a change of settings would destroy: configured values, and stored records. */
 import { counted, formatSize, partitionName } from '../../base/index.ts'
 import type { PartitionMap } from '../../base/index.ts'
 import { synonymsOfTopicKey } from '../../metadata/index.ts'

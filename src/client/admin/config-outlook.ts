@@ -1,4 +1,4 @@
-/** Works out which values the topics would have after a change of a topic's or a broker's settings. */
+/** Predicts the effective settings of topics after a change to a topic's or a broker's settings. */
 import { configSources, convertSynonym, synonymsOfTopicKey } from '../../metadata/index.ts'
 import type { TopicConfigName } from '../../metadata/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,7 +1,8 @@
 /**
- * The topics of a queue or a replicated log must flush before they acknowledge. Highwater's brokers see
- * to that themselves. That leaves Apache Kafka, and topics with a setting of their own, which is never
- * overwritten.
+ * Makes a topic of a job queue or a replicated log flush before it acknowledges a write.
+ * Highwater's brokers do that by default, so this file sets `flush.messages=1` only on Apache
+ * Kafka. A flush setting on the topic itself is never overwritten: the caller is told which setting
+ * the topic needs.
  */
 import type { ClusterClient } from '../cluster-client.ts'
 import { isRetriable, KafkaError } from '../errors.ts'

@@ -1,4 +1,7 @@
-/** Describes a group of any kind in one shape. Each kind answers only to its own request. */
+/**
+ * Describes a group of any kind in one common format. Kafka's protocol has a separate request for
+ * each kind of group.
+ */
 import { comparePartitions } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import {

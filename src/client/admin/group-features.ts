@@ -1,4 +1,4 @@
-/** Says what to do when a cluster does not serve one of the newer kinds of groups. */
+/** Gives the user advice when a cluster does not support one of the newer kinds of groups. */
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Message } from '../../wire/index.ts'

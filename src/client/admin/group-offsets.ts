@@ -1,6 +1,6 @@
 /**
- * Reads and moves the offsets of a group of any kind. A share group commits none: it has a start
- * offset in each partition, and requests of its own for them (KIP-932).
+ * Reads and moves the offsets of a group of any kind. A share group commits no offsets. It has a
+ * start offset in each partition, which separate requests read and change (KIP-932).
  */
 import { byTopic, comparePartitions, partitionName } from '../../base/index.ts'
 import {

@@ -1,9 +1,11 @@
 /**
- * The throttle for emptying one broker, or for growing a cluster. The cluster itself says which part of its throttles belongs
- * to it, so any process can change or end it, and nobody else's part is lost.
+ * Sets and removes the replication throttle of a broker decommission or of `cluster grow`. The
+ * cluster's settings record which throttle values belong to that operation. So any process can
+ * change or end the operation's throttle, and throttles that others have set are kept.
  *
- * Rates have memos (`throttle-rates.ts`). In a topic's list, the entries stand between two marks,
- * which name partitions that no topic has: `0:1,2147483646:4,7:4,7:2,2147483647:4`.
+ * `throttle-rates.ts` saves and restores the former rates. In a topic's list of throttled replicas,
+ * the operation's entries stand between two marker entries, whose partition numbers no topic has:
+ * `0:1,2147483646:4,7:4,7:2,2147483647:4`.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,4 +1,7 @@
-/** Finds the name that a user probably meant. The cluster lists only the names that he may see. */
+/**
+ * Suggests the name that a user probably meant by a misspelt name. The candidates are only the
+ * names that the user has permission to see.
+ */
 import { closestKey } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 

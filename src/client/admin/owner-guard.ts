@@ -1,4 +1,7 @@
-/** Refuses the changes to a topic or a group that would break the log or queue which owns it. */
+/**
+ * Refuses a change to a topic or a group if the change would break the replicated log or job queue
+ * that owns the topic or group.
+ */
 import { ownerText, possibleTopicsOf } from '../../base/index.ts'
 import type { TopicRole } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'

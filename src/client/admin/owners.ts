@@ -1,9 +1,10 @@
 /**
  * Says to which replicated log or job queue a topic or a group belongs, on any Kafka cluster.
  *
- * Topics have no labels, and a user's own may be called `orders.meta`. So names only give candidates.
- * The evidence is one topic, which every version creates first and deletes last: `NAME.meta` of a
- * log, and `NAME.delayed` of a queue. Its partitions and settings count, and a log's header.
+ * Topics have no labels, and a user's own topic may be called `orders.meta`. So a name only
+ * suggests an owner. One topic proves the ownership: `NAME.meta` of a log, or `NAME.delayed` of a
+ * queue. Every version of Highwater creates that topic first and deletes it last. The check looks
+ * at that topic's partitions and settings, and for a log also at the log's header.
  */
 import {
   evidenceTopicOf,

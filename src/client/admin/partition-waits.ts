@@ -1,4 +1,7 @@
-/** Tells from the members of a KIP-848 group who waits for which partition, and for whom. */
+/**
+ * Finds the members of a KIP-848 group that wait for a partition, and the member that still holds
+ * each such partition.
+ */
 import { comparePartitions, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 

@@ -1,7 +1,8 @@
 /**
- * Keeps retention and compaction away from the topics of a running log or queue, where no broker does:
- * on Apache Kafka, and for values that come from a broker's file. Records can still be deleted between
- * two checks.
+ * Periodically checks the topics of a running replicated log or job queue, and restores the
+ * settings that turn retention and compaction off. The check is needed where the brokers do not
+ * protect those settings: on Apache Kafka, and for values from a broker's configuration file.
+ * Records can still be deleted between two checks.
  */
 import { AssertionError, NO_RETENTION } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'

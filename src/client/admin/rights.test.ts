@@ -10,7 +10,7 @@ import {
 import { createTopic } from './topics.ts'
 
 test(
-  'a check before an operation names each missing right, also to a user who may describe',
+  'a check before an operation names each missing permission, also to a user who may describe',
   inWorld(async (world) => {
     await createTopic(world.client(), { name: 'q', partitions: 1 })
     const allow = async (...rights: string[]) => {

@@ -1,6 +1,7 @@
 /**
- * Lets an operation of several steps refuse before its first, by the operations that a broker says
- * the caller is authorized for (KIP-430). If a broker does not say, the steps find out themselves.
+ * Checks the caller's permissions before an operation of several steps begins, so that the
+ * operation does not fail halfway. The check uses the authorized operations that a broker reports
+ * (KIP-430). If the broker does not report them, the check passes, and a step may still be denied.
  */
 import {
   DescribeClusterRequest,

@@ -1,4 +1,4 @@
-/** Asks the brokers for disks that hang or are slow, and for commits that stand still. */
+/** Asks the brokers for hanging or slow disks, and for partitions whose commits have stalled. */
 import { counted, diskStateText } from '../../base/index.ts'
 import type { DiskReading, StalledCommits } from '../../base/index.ts'
 import { within } from '../../io/index.ts'

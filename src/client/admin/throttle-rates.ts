@@ -1,5 +1,5 @@
 /**
- * The rates of throttles, which are settings of single brokers.
+ * Overrides and restores throttle rates, which are settings of individual brokers.
  *
  * A command that changes a rate for a while may be killed, and another run must put the former
  * rate back. So the request that sets the rate also sets a memo: a key of the same broker, such

@@ -1,6 +1,7 @@
 /**
- * Fits a library's new topic to a cluster's policy (KIP-108). Managed services have one, which bounds
- * some settings and forbids others. A refusal is free text, so each setting is validated in turn.
+ * Adapts the settings of a topic that a library creates to the cluster's topic creation policy
+ * (KIP-108). Managed services have such a policy, which bounds some settings and forbids others. A
+ * policy violation is reported only as free text, so each setting is validated separately.
  */
 import { errorCodes } from '../../protocol/index.ts'
 import { checkError, KafkaError } from '../errors.ts'

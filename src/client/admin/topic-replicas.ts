@@ -1,4 +1,7 @@
-/** Chooses the replicas of a library's new topic. Apache Kafka's default is one, on any cluster. */
+/**
+ * Chooses the replication factor and `min.insync.replicas` of a topic that a library creates.
+ * Apache Kafka's default is one replica, however many brokers the cluster has.
+ */
 import { isRetriable } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'

@@ -1,4 +1,4 @@
-/** How many bytes topics take, from one request to each broker. */
+/** Reads the sizes of topics in bytes, with one request to each broker. */
 import { partitionName } from '../../base/index.ts'
 import { DescribeLogDirsRequest, errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'

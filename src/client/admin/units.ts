@@ -1,5 +1,6 @@
 /**
- * A setting's value as people write it, to and from Kafka's form. The console's page may import this
- * file. The code is in `base`, because `highwater start` needs it and loads no client.
+ * Converts a setting's value between the form with a unit that people write and Kafka's plain
+ * number. The console's page may import this file. The implementation is in `base`, because
+ * `highwater start` needs it and must not load the client.
  */
 export { plainSetting, readableSetting, unitOfSetting } from '../../base/units/index.ts'

@@ -1,4 +1,6 @@
-/** Finds the records that a ShareFetch has acquired, and words their acknowledgement (KIP-932). */
+/**
+ * Finds the records that a ShareFetch has acquired, and builds their acknowledgements (KIP-932).
+ */
 import { isTransactional, wholeBatches } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { ConsumedRecord, RecordSource } from '../record.ts'

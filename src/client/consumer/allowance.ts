@@ -1,6 +1,7 @@
 /**
- * Shares out how many records may still be acquired among the fetches that run side by side. Every
- * acquisition counts towards a record's delivery limit, so together they must not ask for more.
+ * Divides a limit on the number of acquired records among concurrent share fetches. Every
+ * acquisition counts towards a record's delivery limit, so the fetches together must not ask for
+ * more records than the consumer will use.
  */
 export class Allowance {
   /** Neither used nor reserved. */

@@ -1,4 +1,7 @@
-/** What a reader does when its topic is deleted. A topic of the same name is another log: only the id tells. */
+/**
+ * Handles the deletion of a topic that is being read. A new topic of the same name is a different
+ * log, and only the topic id tells the two apart.
+ */
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { retry } from '../backoff.ts'

@@ -1,7 +1,8 @@
 /**
- * Reads partitions continuously: one loop for each leader, so that a slow or idle one never holds
- * up another. Survives moves of leaders and restarts of brokers, and notices a log that was cut.
- * If a plan has its topic's id, it also notices that the topic was deleted.
+ * Reads partitions continuously, with one loop for each leader, so that a slow or idle leader never
+ * delays the other leaders. Survives leader changes and broker restarts, and detects log
+ * truncation. If the consume plan has the topic's id, the loop also detects that the topic was
+ * deleted.
  */
 import { partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

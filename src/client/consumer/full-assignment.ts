@@ -1,6 +1,7 @@
 /**
- * Tells a member that wants to stop at the end whether more partitions are on their way to it. A
- * heartbeat does not say so: an empty assignment may mean "none for you" or "not yet".
+ * Waits until a group member has received all the partitions that it will be assigned. A member
+ * that stops at the end of its partitions needs to know that. A heartbeat response does not say so:
+ * an empty assignment may mean "no partitions for you" or "not yet".
  */
 import { partitionName } from '../../base/index.ts'
 import { sleepUnlessAborted } from '../../io/index.ts'

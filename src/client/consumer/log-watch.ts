@@ -1,10 +1,12 @@
 /**
- * Waits for new records. All clients of a connection pool share one waiting Fetch for each leader, in
- * a session (KIP-227), so a partition in which nothing happens costs no connection and no request.
+ * Waits for new records in partitions. All clients of a connection pool share one long-polling
+ * Fetch for each leader, in a fetch session (KIP-227), so an idle partition costs no extra
+ * connection or request.
  *
- * A caller gets one answer, and comes back when it wants more. So a slow one holds up nobody, and
- * nothing is buffered for it. The protocol cannot add a partition to a Fetch that waits. Whoever comes
- * meanwhile is served on a spare connection, until the main Fetch is sent again.
+ * A caller gets one response, and calls again when it wants more. So a slow caller delays no other
+ * caller, and nothing is buffered for it. The protocol cannot add a partition to a Fetch that is
+ * already waiting. A caller that arrives during that wait is served on a spare connection, until
+ * the main Fetch is sent again.
  */
 import { AssertionError, INT32_MAX, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Consumes as a member of a KIP-848 group. When the assignment changes, the member commits, gives up
- * only what was revoked, and goes on in its other partitions where it was.
+ * Consumes as a member of a KIP-848 group. When the assignment changes, the member commits, gives
+ * up only the revoked partitions, and keeps its position in the other partitions.
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

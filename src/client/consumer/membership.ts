@@ -1,7 +1,7 @@
 /**
  * Keeps a member in a group whose coordinator assigns the partitions: a consumer group (KIP-848) or
- * a share group (KIP-932). One request does it all: it joins, keeps the session alive, brings the
- * assignment, confirms what was given up, and leaves.
+ * a share group (KIP-932). The heartbeat request does all of that: it joins the group, keeps the
+ * session alive, receives the assignment, confirms revoked partitions, and leaves the group.
  */
 import { comparePartitions, partitionName, randomUuid, retryDelayMs } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'

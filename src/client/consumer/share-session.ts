@@ -1,6 +1,7 @@
 /**
- * A member's share session with one broker (KIP-932). The session lives on one connection: when that
- * ends, the broker releases the member's records. Its requests are numbered, so they go one by one.
+ * A member's share session with one broker (KIP-932). The session is tied to one connection: when
+ * the connection closes, the broker releases the member's records. The session's requests are
+ * numbered, so they are sent one at a time.
  */
 import { INT32_MAX, partitionKey, partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

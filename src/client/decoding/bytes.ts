@@ -1,4 +1,4 @@
-/** Bytes as text, JSON and hex. Pure. */
+/** Converts between bytes and text, JSON or hex. Pure. */
 
 const INDENT_MAX = 40
 

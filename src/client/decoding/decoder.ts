@@ -1,4 +1,7 @@
-/** Decodes the keys and values of fetched records. The automatic order is: registry frame, number. */
+/**
+ * Decodes the keys and values of fetched records. Automatic detection tries the schema registry's
+ * wire format first, and then a number.
+ */
 import { compactJson, toHex } from './bytes.ts'
 import { frameOf, partOf } from './frame.ts'
 import type { Frame } from './frame.ts'

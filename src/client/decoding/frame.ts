@@ -1,4 +1,4 @@
-/** How Confluent's serializers say which schema a key or value has. Pure. */
+/** The frame of Confluent's wire format: the bytes that name the schema of a key or value. Pure. */
 import { allocate, toUuid } from './bytes.ts'
 import type { LineRecord } from './json-line.ts'
 import type { Part, SchemaId } from './schema.ts'

@@ -1,4 +1,7 @@
-/** Bounds the text that a decoder makes. Names and defaults come from the schema, and cost no byte. Pure. */
+/**
+ * Limits the length of the text that a decoder produces. Field names and defaults come from the
+ * schema and take no input bytes, so a small record could decode to a huge text. Pure.
+ */
 
 const CHARS_PER_BYTE = 128
 /** What a value may take beyond that. */

@@ -1,3 +1,5 @@
+/** The types that describe schemas, codecs and decoded records. */
+
 import type { AvroType } from '../../formats/avro/index.ts'
 import type { Dependency } from '../../formats/index.ts'
 

@@ -1,4 +1,7 @@
-/** Commands that a user may copy into a POSIX shell. Other people choose the names in them. */
+/**
+ * Builds commands that a user may copy into a POSIX shell. The group and topic names in those
+ * commands are untrusted input.
+ */
 import type { TopicPartition } from '../../base/index.ts'
 import type { GroupRef } from '../admin/groups.ts'
 

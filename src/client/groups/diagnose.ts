@@ -1,5 +1,5 @@
 /**
- * Says why a group lags, from what was seen and nothing else. Pure.
+ * Diagnoses why a group lags, from observations of the group alone. Pure.
  *
  * A consumer's progress shows only when it commits, and healthy groups rebalance and wait for
  * transactions too. So most causes count only after they have lasted for a few commit intervals.

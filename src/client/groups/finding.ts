@@ -1,4 +1,4 @@
-/** The form of one cause of lag, and the words that all causes share. */
+/** The type that describes one cause of a group's lag, and the wording that all causes share. */
 import { partitionName, someOf } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import type { Holder } from '../transactions/holders.ts'

@@ -1,4 +1,7 @@
-/** Makes a move of a group's offsets survive a power cut of all brokers. */
+/**
+ * Asks the brokers to flush a group's offsets, so that an offset reset survives a power cut of all
+ * brokers.
+ */
 import { FlushGroupRequest, FlushGroupResponse } from '../../protocol/extensions/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,7 +1,7 @@
 /**
- * Judges the two groups of a job queue (`src/queue`). Pure. Their offsets stand still by design: one
- * group waits for the time of delayed jobs, and the other for jobs that may run for hours. To skip a
- * record there would lose a job.
+ * Diagnoses the lag of the two groups of a job queue (`src/queue`). Pure. Their offsets stand still
+ * by design: one group waits until delayed jobs are due, and the other group waits for jobs that
+ * may run for hours. Skipping a record in either group would lose a job.
  */
 import { formatAgo } from '../../base/index.ts'
 import type { GroupDescription } from '../admin/group-description.ts'

@@ -1,4 +1,4 @@
-/** One look at a group: its members, its lag, and the transactions in its way. */
+/** Takes one observation of a group: its members, its lag, and the transactions that block it. */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { coordinatorPartition, OFFSETS_TOPIC } from '../../metadata/index.ts'

@@ -1,4 +1,7 @@
-/** If a record has made a group's consumers crash, it is most likely the oldest that the group has not read. */
+/**
+ * Finds the oldest record that a group has not read. If a record has made the group's consumers
+ * crash, it is most likely that record.
+ */
 import { partitionName } from '../../base/index.ts'
 import { askEachLeader, partitionsInBulk } from '../admin/bulk-offsets.ts'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,4 +1,4 @@
-/** How fast records arrive, and how fast a group finishes them. Pure. */
+/** Computes the rate at which records arrive, and the rate at which a group finishes them. Pure. */
 import { counted, figure } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import type { Observation } from './observe.ts'

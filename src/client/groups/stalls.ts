@@ -1,6 +1,6 @@
 /**
- * Follows each partition in which a group has records to read, for as long as its offset stays the
- * same. Pure.
+ * Tracks each partition in which a group has unread records, for as long as the group's offset in
+ * that partition stays the same. Pure.
  */
 import { partitionName } from '../../base/index.ts'
 import { isRebalancing, mayHaveRecords } from './observe.ts'

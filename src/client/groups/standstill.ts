@@ -1,11 +1,11 @@
 /**
- * Judges partitions that have records to read, and whose offset does not move. Pure.
+ * Diagnoses partitions in which a group has unread records, but its offset does not move. Pure.
  *
  * That alone proves nothing, because a healthy consumer may work for minutes between two commits
- * (see the README of this room). There are two signs of more:
+ * (see the README of this module). There are two signs of a real problem:
  *
  * - The members that take the partition leave, one after the other. Only then is a skip offered.
- * - The member has had time for all the records that it can have fetched, even at a crawl.
+ * - The member has had time for all the records that it can have fetched, even if it is very slow.
  */
 import { formatAgo, partitionName } from '../../base/index.ts'
 import { readAndSkip, readCommand } from './commands.ts'

@@ -1,4 +1,7 @@
-/** The two ways in which an open transaction stops a group. Pure. */
+/**
+ * Diagnoses the two ways in which an open transaction blocks a group: uncommitted records, and
+ * pending offsets. Pure.
+ */
 import { formatAgo, partitionName, someOf } from '../../base/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import type { Holder } from '../transactions/holders.ts'

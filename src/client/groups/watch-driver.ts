@@ -1,4 +1,4 @@
-/** Looks at a group for as long as a diagnosis needs. */
+/** Observes a group repeatedly, for as long as the diagnosis of its lag needs. */
 import type { ClusterClient } from '../cluster-client.ts'
 import { patienceMs } from './diagnose.ts'
 import { observeGroup } from './observe.ts'

@@ -1,4 +1,7 @@
-/** What several looks at a group add up to. Pure, and its size does not grow with their number. */
+/**
+ * Accumulates successive observations of a group into one state. Pure. The size of that state does
+ * not grow with the number of observations.
+ */
 import { partitionName } from '../../base/index.ts'
 import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
 import { isHeld, isRebalancing, mayHaveRecords } from './observe.ts'

@@ -1,4 +1,7 @@
-/** Asks the nodes of a Highwater cluster for their last hour. `join-history.ts` makes one series of the answers. */
+/**
+ * Asks the nodes of a Highwater cluster for their metrics of the last hour. `join-history.ts`
+ * merges the responses into one time series.
+ */
 import type {
   CommittedOffsetsReport,
   HighWatermarksReport,

@@ -1,6 +1,7 @@
 /**
- * Joins what the nodes remember into one series. Pure. Each node knows only its own part, and only
- * since its start, so the join says where a part is missing instead of counting it as 0.
+ * Merges the metric histories of the nodes into one time series. Pure. Each node knows only its own
+ * metrics, and only since its start, so the result says where a node's data is missing instead of
+ * counting that data as 0.
  */
 import { partitionName } from '../../base/index.ts'
 import type {

@@ -1,6 +1,7 @@
 /**
- * Finds the offset that lies a number of records away. Arithmetic cannot: markers, aborted
- * transactions and compaction leave offsets without a record. So this reads the records between.
+ * Finds the offset that lies a given number of records before or after another offset. Arithmetic
+ * is not enough, because transaction markers, aborted transactions and compaction leave offsets
+ * without a record. So this file reads the records in between.
  */
 import { partitionName, present } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

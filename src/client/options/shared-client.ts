@@ -1,4 +1,4 @@
-/** The client of a library, from the options of its user. */
+/** Creates the client of a library (job queue or replicated log) from the user's options. */
 import type { nodeClientIo } from '../../io/index.ts'
 import { parseBootstrap } from '../address.ts'
 import { ClusterClient } from '../cluster-client.ts'

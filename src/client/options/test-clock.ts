@@ -10,7 +10,10 @@ export interface WithTestClock {
   readonly [TEST_CLOCK]?: Clock
 }
 
-/** Under this key it gives a replicated log or a store more of its cluster. */
+/**
+ * Under this key `highwater/testing` passes the test cluster's seams to a replicated log or a
+ * store.
+ */
 export const TEST_CLUSTER = Symbol.for('highwater.test.cluster')
 
 export interface WithTestCluster<Seams> {

@@ -1,4 +1,4 @@
-/** How a program names its cluster, and logs in. */
+/** The options with which a program names its cluster and logs in. */
 export interface ConnectionOptions {
   /** Some brokers of the cluster, as `host:port`. */
   readonly brokers: string | readonly string[]

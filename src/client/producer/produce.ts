@@ -1,4 +1,4 @@
-/** One Produce request and its answer. */
+/** Sends one Produce request, and reads its response. */
 import {
   MetadataRequest,
   MetadataResponse,

@@ -1,7 +1,7 @@
 /**
  * Sends records to one topic in batches. Each leader gets one request at a time, with at most one
  * batch per partition, which keeps records in order. The next batches grow while a request is in
- * flight, and a slow leader holds up no other.
+ * flight, and a slow leader does not delay the other leaders.
  */
 import { present } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** Where a schema registry is, and how to log in. No error quotes a URL or a login: both can hold a secret. Pure. */
+/**
+ * The address and credentials of a schema registry. No error message quotes a URL or a login,
+ * because both can hold a secret. Pure.
+ */
 import { ArgumentError } from '../errors.ts'
 
 /** A token comes first if there are both. */

@@ -13,7 +13,7 @@ export interface CopyHooks {
   /** Ends the copy after the request that is under way. */
   readonly signal: AbortSignal
   onStep(): void
-  /** Something that the user must mend. The copy goes on with the other subjects. */
+  /** Something that the user must fix. The copy goes on with the other subjects. */
   onProblem(message: string): void
   warn(message: string): void
 }

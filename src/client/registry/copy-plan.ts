@@ -1,4 +1,7 @@
-/** Compares two registries, and says what makes the target hold the source's subjects. It writes nothing. */
+/**
+ * Compares two schema registries, and plans the steps that copy the source's subjects to the
+ * target. Planning writes nothing.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import { askAboutAll, keyOf, readSubject, readSubjects } from './listing.ts'
 import { nameOf } from './registry.ts'

@@ -1,4 +1,7 @@
-/** The routes of Confluent's REST API. Only the configured registry is asked: a record supplies an id, never an address. */
+/**
+ * A client for Confluent's schema registry REST API. It contacts only the configured registry: a
+ * record supplies a schema id, never an address.
+ */
 import * as v from 'valibot'
 import type { Schema, SchemaId } from '../decoding/index.ts'
 import { orAbsent, RegistryError, Requests } from './requests.ts'

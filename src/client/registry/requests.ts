@@ -1,4 +1,4 @@
-/** Sends a request to a registry's servers, and explains a failure without a secret. */
+/** Sends a request to a schema registry's servers. Its error messages contain no secrets. */
 import * as v from 'valibot'
 import type { FetchJson } from '../../io/index.ts'
 import type { RegistryAccess } from './access.ts'

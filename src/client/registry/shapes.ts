@@ -1,4 +1,7 @@
-/** What a registry takes and gives. Older registries, and those of other makers, leave out what is optional. */
+/**
+ * The request and response types of a schema registry. Older registries, and registries of other
+ * vendors, leave out the optional fields.
+ */
 import * as v from 'valibot'
 
 export const LEVELS = [

@@ -1,6 +1,7 @@
 /**
- * The outline of an Avro schema. The JSON of a value does not tell a union's wrapper from a record
- * with one field, nor a string from an enum; this does. Pure.
+ * An outline of an Avro schema, for searching decoded values. In JSON alone, a union's wrapper
+ * looks like a record with one field, and an enum looks like a string. The outline tells them
+ * apart. Pure.
  */
 import type { AvroType } from '../../formats/avro/index.ts'
 import type { Codec } from '../decoding/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Rules records out without decoding them. Avro stores a string as its UTF-8 and an integer as its
- * zigzag varint, so a record without these bytes cannot have that value in a field. Pure.
+ * Excludes Avro records from a search without decoding them. Avro stores a string as UTF-8 and an
+ * integer as a zigzag varint, so a record that lacks the encoded bytes of the wanted value cannot
+ * have that value in a field. Pure.
  */
 import { frameOf, lossyText } from '../decoding/index.ts'
 import type { Codec, LineRecord, SchemaId } from '../decoding/index.ts'

@@ -1,4 +1,7 @@
-/** What a user looks for, and the sentences about a search that both tools show. Pure. */
+/**
+ * The filter of a record search, and the messages about a search that the command line and the
+ * console both show. Pure.
+ */
 
 /** A header by its name, or a field by its path. Without a value it only has to be there. */
 export interface Named {

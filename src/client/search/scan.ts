@@ -1,6 +1,7 @@
 /**
- * Rules out keys and values without turning each into text. Those of a batch lie in one buffer, and
- * one pass over that finds the few places where a text may stand. Pure.
+ * Excludes keys and values from a text search without converting each to a string. The keys and
+ * values of a batch lie in one buffer, and one pass over that buffer finds the few positions where
+ * the text may occur. Pure.
  */
 import { fromText, toChars } from '../decoding/index.ts'
 import type { LineRecord } from '../decoding/index.ts'

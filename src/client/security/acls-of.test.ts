@@ -11,7 +11,7 @@ const textsOf = (operations: string[], roles: Array<'producer'> = []): string[] 
     }),
   )
 
-test('a rule that would give no right on a resource is refused', () => {
+test('a rule that would give no permission on a resource is refused', () => {
   expect(textsOf(['describe-configs'])).toEqual(["ALLOW User:ann to DESCRIBE_CONFIGS group 'g'"])
   expect(() => textsOf([])).toThrow('Name an operation on the GROUP')
   expect(() => textsOf([], ['producer'])).toThrow('Name an operation on the GROUP')

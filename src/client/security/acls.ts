@@ -45,7 +45,7 @@ export async function createAcls(
 ): Promise<AclResult[]> {
   const creations = acls.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
   const { results } = await client.send(CreateAclsRequest, CreateAclsResponse, { creations })
-  // A missing right or authorizer fails all of them alike, so report it once.
+  // A missing permission or authorizer fails all of them alike, so report it once.
   const [first] = results
   if (first !== undefined && results.every(({ errorCode }) => errorCode === first.errorCode))
     checkError(first.errorCode, 'create ACLs', first.errorMessage)

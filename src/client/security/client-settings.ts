@@ -96,7 +96,7 @@ export interface Login {
   readonly password: string
   /** Those for which the user has this password. */
   readonly mechanisms: readonly string[]
-  /** The rights that the user is given, which tell its groups. */
+  /** The permissions that the user is given. They name the groups that the user may join. */
   readonly acls: readonly Acl[]
 }
 
@@ -170,7 +170,10 @@ export function clientSettings(
   }
 }
 
-/** One line for each group that these rights name. `setting` is the client's word for the group id. */
+/**
+ * One line for each group that these permissions name. `setting` is the client's word for the group
+ * id.
+ */
 export function groupHints(acls: readonly Acl[], setting: string): string[] {
   return acls
     .map(wordsOf)

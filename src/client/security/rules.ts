@@ -1,4 +1,7 @@
-/** Turns rights as people name them into ACLs, and selects ACLs. Pure. The functions throw ArgumentError. */
+/**
+ * Turns permissions, as users name them, into ACLs, and selects ACLs. Pure. The functions throw
+ * ArgumentError.
+ */
 import {
   ANY_USER,
   appliesTo,
@@ -14,7 +17,7 @@ import {
 import type { Acl, Operation, ResourceType } from '../../security/acls/index.ts'
 import { ArgumentError } from '../errors.ts'
 
-// The same rights as with kafka-acls, so that either tool can remove what the other has added.
+// The same ACLs as with kafka-acls, so that either tool can remove what the other has added.
 const ROLES = {
   producer: { TOPIC: ['WRITE', 'DESCRIBE', 'CREATE'], TRANSACTIONAL_ID: ['WRITE', 'DESCRIBE'] },
   consumer: { TOPIC: ['READ', 'DESCRIBE'], GROUP: ['READ'] },

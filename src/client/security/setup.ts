@@ -1,4 +1,4 @@
-/** Reads how a cluster is secured, as far as the user may know it. */
+/** Reads how a cluster is secured, as far as the user's permissions allow. */
 import { BrokerSettings } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { superUsersOf } from '../../security/acls/index.ts'

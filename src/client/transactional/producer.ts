@@ -1,9 +1,10 @@
 /**
- * Writes records and an offset in Kafka transactions, one at a time.
+ * Writes records and an offset in Kafka transactions, one transaction at a time.
  *
- * It repeats no request whose outcome is unknown, and is of no use after an error. Its successor gets
- * a new epoch, so a request that comes late cannot join or end a later transaction. That makes the
- * first version of the transaction protocol safe, which every broker speaks (KIP-890).
+ * The producer never repeats a request whose outcome is unknown, and cannot be used after an error.
+ * The producer that replaces it gets a new epoch, so a delayed request cannot join or end a later
+ * transaction. That makes version 1 of the transaction protocol, which every broker supports, safe
+ * to use (KIP-890).
  */
 import type { TopicPartition } from '../../base/index.ts'
 import {

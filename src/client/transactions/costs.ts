@@ -1,4 +1,4 @@
-/** What an abort would cost, in sentences without a full stop. */
+/** Describes what aborting a transaction would lose, in sentences without a full stop. */
 import { partitionName, someOf } from '../../base/index.ts'
 import type { TransactionDescription } from './coordinator.ts'
 import type { HangingTransaction } from './hanging.ts'

@@ -1,4 +1,6 @@
-/** Finds out whose transactions are open in partitions, as far as the user may know it. */
+/**
+ * Finds the owners of the open transactions in partitions, as far as the user's permissions allow.
+ */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { DescribeAclsRequest, DescribeAclsResponse, errorCodes } from '../../protocol/index.ts'

@@ -1,4 +1,7 @@
-/** Brokers leave out the transactional ids that a user may not describe, and do not say so. */
+/**
+ * Finds out whether the user may see all transactional ids. Brokers silently leave out the ids that
+ * a user may not describe.
+ */
 import { randomUuid } from '../../base/index.ts'
 import {
   DescribeTransactionsRequest,
@@ -13,7 +16,7 @@ import { aclsIfAny } from '../security/index.ts'
 /**
  * Whether a listing of transactional ids is whole for this user. It asks any broker about an id that
  * nobody has, and about one for each pattern in the ACLs, if it may read them. A broker checks the
- * right before it looks for the id.
+ * permission before it looks for the id.
  */
 export async function seesAllTransactionalIds(client: ClusterClient): Promise<boolean> {
   const unused = randomUuid((count) => client.io.entropy.randomBytes(count))

@@ -1,4 +1,7 @@
-/** Avro. The JSON is Avro's own JSON encoding, where a union names its branch, except for logical types. */
+/**
+ * The Avro codec. It uses Avro's own JSON encoding, in which a union names its branch. Logical
+ * types are an exception: `avro-logical.ts` defines their JSON form.
+ */
 import { parseAvro } from '../../../formats/avro/index.ts'
 import type { Branch } from '../../../formats/avro/index.ts'
 import { readJson } from '../../../formats/index.ts'

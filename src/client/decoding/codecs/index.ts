@@ -1,7 +1,8 @@
 /**
- * The codecs read and write records by what the registry's parsers make of a schema. They have no
- * time limit, so only the command line and the page's web worker may import this folder, never a
- * node: `tools/layers.ts` checks that. Each format loads when it is first needed.
+ * Codecs that decode and encode records by a schema, as parsed by the schema registry's parsers.
+ * The codecs have no time limit, so only the command line and the console page's web worker may
+ * import this folder, never a node: `tools/layers.ts` checks that. Each format loads when it is
+ * first needed.
  */
 import type { Codec, Schema } from '../schema.ts'
 import { jsonCodec } from './json.ts'

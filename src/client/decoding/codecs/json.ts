@@ -1,4 +1,4 @@
-/** With a JSON Schema, the payload is the JSON itself. Only its syntax is checked. */
+/** The JSON Schema codec. The payload is plain JSON, and only its syntax is checked. */
 import { fromText, isJson } from '../bytes.ts'
 import type { Codec, FieldType, Schema } from '../schema.ts'
 

@@ -1,4 +1,7 @@
-/** Remembers what follows from a part of a schema, so that no record has to work it out again. */
+/**
+ * Caches a value that is derived from a part of a schema, so that it is not computed for each
+ * record.
+ */
 export function oncePer<Part extends object, Result extends object | string>(
   derive: (part: Part) => Result,
 ): (part: Part) => Result {

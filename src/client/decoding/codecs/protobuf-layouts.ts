@@ -1,4 +1,7 @@
-/** What reading and writing need to know of a message's fields, worked out once for each message. Pure. */
+/**
+ * The field layout of a Protobuf message type, which the reader and the writer need. It is computed
+ * once for each message type. Pure.
+ */
 import type { WireType } from '@bufbuild/protobuf/wire'
 import {
   canBePacked,

@@ -2,7 +2,7 @@
  * Prints a Protobuf message as JSON, in one of two forms. In both, 64-bit integers are strings and
  * bytes are base64. Pure.
  *
- * - Ours keeps the schema's names, and shows defaults and unknown fields too.
+ * - Highwater's form keeps the schema's names, and shows defaults and unknown fields too.
  * - ProtoJSON is Protobuf's own mapping (protobuf.dev/programming-guides/json). What it cannot
  *   express, such as an `Any` of an unknown type, is printed as a plain message.
  */

@@ -1,4 +1,7 @@
-/** Protobuf. In a registry's frame, a record begins with the position of its message in the file. */
+/**
+ * The Protobuf codec. In the schema registry's wire format, a payload begins with the position of
+ * its message type in the `.proto` file.
+ */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import { readJson } from '../../../formats/index.ts'
 import { isMapEntry, parseProtobuf } from '../../../formats/protobuf/index.ts'
