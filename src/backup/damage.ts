@@ -1,4 +1,7 @@
-/** What a restore leaves out of a damaged point, and what that means for a cluster. */
+/**
+ * Finds the records that a restore must leave out of a damaged point, and describes the
+ * consequences for the restored cluster.
+ */
 import { ArchiveError, inStoredOrder, isStandIn, Salvage } from '../archive/index.ts'
 import type { ArchiveReader, Hole, LogExtent, OnProgress, Point } from '../archive/index.ts'
 import { present, someOf } from '../base/index.ts'

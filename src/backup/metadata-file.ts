@@ -1,6 +1,7 @@
 /**
- * A cluster's metadata as it stands in an archive: a snapshot of the metadata log (KIP-630) without
- * voters, offsets and times. So equal metadata gives equal bytes, however far the log has moved on.
+ * The file in which an archive stores a cluster's metadata: a snapshot of the metadata log
+ * (KIP-630) without voters, offsets and timestamps. So equal metadata gives equal bytes, however
+ * far the metadata log has advanced.
  */
 import {
   applyRecords,

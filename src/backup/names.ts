@@ -1,4 +1,4 @@
-/** The names under which a cluster's parts stand in an archive. */
+/** The names under which an archive stores the parts of a cluster. */
 import type { TopicPartition } from '../base/index.ts'
 
 /** The file that holds the metadata. */

@@ -1,7 +1,8 @@
 /**
- * How a restore takes directories and gives them up. Each gets the marker `highwater.restoring`
- * before anything else, and nothing starts on it. When all directories are complete and durable, the
- * markers are renamed to `highwater.restored`, one after another.
+ * Marks a node's directories while a restore writes to them. Each directory first gets the marker
+ * file `highwater.restoring`, and no node starts on a directory with that marker. When all
+ * directories are complete and durable, the markers are renamed to `highwater.restored`, one after
+ * another.
  */
 import { someOf } from '../../base/index.ts'
 import { writeDurably } from '../../io/index.ts'
@@ -157,7 +158,7 @@ export async function reopen(disk: Disk, path: string): Promise<void> {
 
 /**
  * Removes what an unfinished run has written, but for the {@link keptPartitions}. Only when that is
- * durable does it mark the directory anew, so a marker never vouches for another run's records.
+ * durable does it mark the directory anew, so a marker never covers the records of another run.
  */
 export async function begin(
   disk: Disk,

@@ -1,6 +1,6 @@
 /**
- * Where the replicas of a restored cluster go, and the id that stands for this decision. Pure: each
- * node works it out alone, and all come to the same result.
+ * Assigns the replicas of a restored cluster to brokers, and derives a cluster id that encodes this
+ * assignment. Pure: each node computes the layout independently, and all nodes get the same result.
  */
 import { assert, crc32c, isUuid, Prng, uuidFromBytes, uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -122,8 +122,8 @@ export interface Agreement {
 const CHECKSUM_POSITION = 12
 
 /**
- * Replaces the end of a random id by a checksum of the rest and the agreement. Nodes join only a
- * cluster with their own id, so they cannot mix points, layouts or holes.
+ * Replaces the end of a random id by a checksum of the rest and the agreement. A node joins only
+ * a cluster whose id equals the id in its directories, so nodes cannot mix points, layouts or holes.
  */
 export function clusterIdFor(random: Uuid, { layout, ...rest }: Agreement): Uuid {
   const bytes = Buffer.from(uuidToBytes(random))

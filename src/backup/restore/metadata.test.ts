@@ -29,7 +29,7 @@ function partitionOf({ topics }: MetadataImage) {
 }
 
 describe('the metadata of a restored cluster', () => {
-  it('keeps users, rights, quotas and settings, but no node and no trace of the old archive', () => {
+  it('keeps users, ACLs, quotas and settings, but no node and no trace of the old archive', () => {
     const secret = Buffer.from('secret')
     const image = imageOf({ t: { configs: { 'retention.ms': '5' } } }, [
       metadataRecord('userScramCredential', {

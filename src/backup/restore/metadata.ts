@@ -1,4 +1,4 @@
-/** The metadata with which a restored cluster begins. Pure. */
+/** Builds the initial metadata of a restored cluster. Pure. */
 import {
   configResourceTypes,
   directoryIds,

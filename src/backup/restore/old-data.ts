@@ -1,4 +1,7 @@
-/** What a directory held before a restore. It moves into a folder there: a volume has no other place. */
+/**
+ * Handles the data that a directory held before a restore. The old data moves into a subfolder of
+ * the same directory, because a mounted volume offers no other place.
+ */
 import { DiskError, sleep } from '../../io/index.ts'
 import { BEFORE_RESTORE_PREFIX, META_PROPERTIES } from '../../log/index.ts'
 import { dataIn, inspect, lockDirectory } from './directories.ts'

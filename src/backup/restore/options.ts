@@ -1,3 +1,5 @@
+/** The options of a restore into the directories of a new cluster's nodes. */
+
 import type { BrokerSettings } from '../../metadata/index.ts'
 import type { FormatFlags, FormatNode } from '../../quorum/index.ts'
 import type { DamageOptions, MissingRange } from '../damage.ts'

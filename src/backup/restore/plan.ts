@@ -1,4 +1,7 @@
-/** Decides everything about a restore, and refuses what must be refused, before anything is written. */
+/**
+ * Plans the restore of a cluster's nodes. All decisions and checks are made here, before anything
+ * is written.
+ */
 import { dirname } from 'node:path'
 import { ArchiveError, completeUntilMsOf, sizeOf, withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
@@ -142,8 +145,8 @@ async function choosePoint(
 }
 
 /**
- * Each node looks at the partitions of all nodes, so that the cluster id can vouch for equal holes.
- * The same command looks only where an interrupted run has found damage.
+ * Each node checks the partitions of all nodes, so that equal cluster ids guarantee equal holes.
+ * A rerun of the same command checks only the packs in which the interrupted run found damage.
  */
 function damageOf(
   reader: ArchiveReader,

@@ -1,7 +1,8 @@
 /**
- * The restore of nodes that format themselves, as in containers. Their directories are never empty,
- * and all nodes get the same settings. So the new cluster's id is made first, and becomes their
- * `CLUSTER_ID`. It fits only one point and layout, and keeps the nodes of the old cluster out.
+ * Restores nodes that format their own directories at startup, as nodes in containers do. Their
+ * directories are never empty, and all nodes get the same settings. So the new cluster's id is
+ * generated first, and is given to the nodes as `CLUSTER_ID`. That id is valid for only one point
+ * and replica layout, and keeps the nodes of the old cluster from joining.
  */
 import type { ArchiveReader } from '../../archive/index.ts'
 import { manualPage, someOf } from '../../base/index.ts'

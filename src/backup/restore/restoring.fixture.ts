@@ -155,7 +155,7 @@ export class Scene {
     })
   }
 
-  /** Flips a bit of a batch in the newest pack that has it. A second call mends it. */
+  /** Flips a bit of a batch in the newest pack that has it. A second call flips the bit back. */
   flip(batch: Buffer): void {
     const unflipped = batch.subarray(1)
     const key = this.store.keys('packs/').findLast((it) => this.store.peek(it).includes(unflipped))

@@ -113,7 +113,7 @@ it('gives all nodes the same holes, or refuses', async () => {
   expect(scene.complaints).toEqual([])
 })
 
-it('keeps no hole of an earlier run when the object is mended', async () => {
+it('keeps no hole of an earlier run when the object is repaired', async () => {
   const scene = new Scene()
   const batches = batchesOf(scene, 1, 3)
   await scene.archive({ t: { batches } })

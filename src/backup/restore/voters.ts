@@ -1,4 +1,7 @@
-/** The first voters of a cluster that is restored with `cluster.join`. Pure: all nodes find the same. */
+/**
+ * Chooses the initial voters of a cluster that is restored with `cluster.join`. Pure: all nodes
+ * choose the same voters.
+ */
 import { uuidFromBytes, uuidToBytes } from '../../base/index.ts'
 import { RestoreError } from './error.ts'
 import type { RestoreTarget, VoterFlags } from './options.ts'

@@ -1,4 +1,4 @@
-/** What somebody should know before starting a restored cluster. Pure. */
+/** The warnings that an operator should read before starting a restored cluster. Pure. */
 import type { Point, PointSummary } from '../../archive/index.ts'
 import { isoTime, partitionName, someOf } from '../../base/index.ts'
 import { RESTORE_KEY } from '../../metadata/index.ts'

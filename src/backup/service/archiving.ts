@@ -1,4 +1,7 @@
-/** The archiver's side of the service: it puts store, source and archiver together. */
+/**
+ * The archiver's side of the backup service: it connects the object store, the cluster source and
+ * the `Archiver`.
+ */
 import { Archiver } from '../../archive/index.ts'
 import { AssertionError, describeBug, present } from '../../base/index.ts'
 import { within } from '../../io/index.ts'

@@ -253,7 +253,7 @@ test('a folder in the log directory refuses the start', async () => {
   await expect(node.start()).rejects.toThrow('lies in the log directory')
 })
 
-test('the archiver needs CLUSTER_ACTION and no ACL of a topic, and its name alone gives no right', async () => {
+test('the archiver needs CLUSTER_ACTION and no ACL of a topic, and its name alone gives no permission', async () => {
   const node = standalone({
     ...BACKUP,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -291,7 +291,7 @@ test('the archiver needs CLUSTER_ACTION and no ACL of a topic, and its name alon
     api.errorCodes.TOPIC_AUTHORIZATION_FAILED,
   ]
   expect(await errorsAs('broker-2-backup')).toEqual(denied)
-  // The node's own archiver needs no right at all.
+  // The node's own archiver needs no permission at all.
   await node.pass(1_000)
   expect(eventsOf(node)).toEqual(['elected', 'working'])
   expect(await archivedEnd(node, store)).toBe(1)

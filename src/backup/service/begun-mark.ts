@@ -6,8 +6,8 @@ const RETRY_MS = 5_000
 const LOG_EVERY_MS = 10 * 60_000
 
 /**
- * The cluster's memory that it has begun an archive at this place: `backup.archive.begun`. Without
- * it, a folder that is not mounted would look like a store in which to begin.
+ * Records in the setting `backup.archive.begun` that the cluster has begun an archive at this
+ * location. Without that record, an unmounted folder would look like a new, empty object store.
  */
 export class BegunMark {
   readonly #node: MarkingNode

@@ -1,4 +1,7 @@
-/** The backup's log lines. They tell of changes, and repeat only a failure that lasts. */
+/**
+ * Writes the backup's log lines. It logs changes of state, and repeats a line only for a failure
+ * that lasts.
+ */
 import { partitionName } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import type { BackupEvent } from './link.ts'

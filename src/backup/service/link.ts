@@ -1,4 +1,7 @@
-/** What a broker and its archiver ask of each other. All of it is plain data, and may cross threads. */
+/**
+ * The interface between a broker and its archiver. All arguments and results are plain data, so
+ * that they can cross threads.
+ */
 import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
 import type { StoreSettings } from '../../io/index.ts'
 import type { LocalBroker } from '../source/local-broker.ts'

@@ -2,7 +2,7 @@ import { isNewFork } from '../../http/index.ts'
 import type { Io } from '../../io/index.ts'
 import type { ArchiverSupervisor } from './supervisor.ts'
 
-/** Returns a function that removes them. */
+/** Registers the backup's metrics. Returns a function that unregisters them. */
 export function registerArchiverMetrics(
   { clock, telemetry }: Io,
   supervisor: ArchiverSupervisor,

@@ -1,4 +1,7 @@
-/** Whether the backup's folder would be lost together with this broker's data. */
+/**
+ * Checks whether the backup's folder shares a disk with one of this broker's log dirs, so that both
+ * would be lost together.
+ */
 import { fileURLToPath } from 'node:url'
 import { DiskError, statAsync } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** Stores the archiver's stamps in the cluster's metadata. This runs on the broker's loop. */
+/**
+ * Stores the archiver's stamps in the cluster's metadata. A stamp is a token by which the cluster
+ * later proves that it descends from an archived point. This file runs on the broker's event loop.
+ */
 import { LogLimiter } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { STAMPS_KEY, stampsIn } from '../../metadata/index.ts'

@@ -1,4 +1,4 @@
-/** Turns what the archiver does into its status, and into events for the broker's log. */
+/** Turns the archiver's activity into status reports, and into events for the broker's log. */
 import { ArchiveError, clauseOf } from '../../archive/index.ts'
 import type { Archiver, ArchiverEvent, Gap, Line, Point } from '../../archive/index.ts'
 import type { ReportedGap, ReportedLine, ReportedPoint } from '../../http/index.ts'

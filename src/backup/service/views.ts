@@ -1,4 +1,7 @@
-/** The broker's metadata as the archiver sees it. This runs on the broker's loop. */
+/**
+ * Turns the broker's metadata into plain data for the archiver. This file runs on the broker's
+ * event loop.
+ */
 import { present } from '../../base/index.ts'
 import { nextTurn, sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Reads where all partitions start and end, in an order that makes the result look like a crash.
- * README.md has the argument.
+ * Reads the start and end offsets of all partitions, in an order that makes the result a state that
+ * a crash of the cluster could have left. README.md explains why the order achieves that.
  */
 import type { LogBounds } from '../../archive/index.ts'
 import { partitionName, queueOfTopic, stateTopicOfQueue } from '../../base/index.ts'

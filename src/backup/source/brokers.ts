@@ -1,4 +1,6 @@
-/** The source's connections: one to each broker, with the node's own credentials. */
+/**
+ * The archiver's connections to the cluster: one to each broker, with the node's own credentials.
+ */
 import { BufferPool } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'

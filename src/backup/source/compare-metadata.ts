@@ -1,4 +1,7 @@
-/** How a cluster is related to an archived state, as far as their metadata tells. Pure. */
+/**
+ * Compares a cluster's metadata with archived metadata, to detect a cluster that was replaced or
+ * rolled back. Pure.
+ */
 import type { ForkCause } from '../../archive/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Reads batches from one leader. Every request names the leader epoch of the reading, so the bytes
- * come from the log whose end was read.
+ * Fetches batches from one leader for the archiver. Every request names the leader epoch in which
+ * the partition's end offset was read, so the batches come from the same log as that end offset.
  */
 import type { Fetched, FetchRange } from '../../archive/index.ts'
 import { byTopic, partitionKey, partitionName } from '../../base/index.ts'
@@ -16,7 +16,10 @@ import type { Decoded } from '../../wire/index.ts'
 import { refusalBy } from './brokers.ts'
 import type { LedPartition } from './view.ts'
 
-/** What a fetch brings from beyond the reading's end is read in vain, so one partition gets less. */
+/**
+ * Batches beyond the reading's end offset are discarded, so the fetch size of each partition is
+ * limited.
+ */
 const PARTITION_BYTES_MAX = 2 * 1024 * 1024
 /** Old records come from the disk, which may be busy. */
 const FETCH_TIMEOUT_MS = 30_000

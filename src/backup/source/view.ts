@@ -1,4 +1,7 @@
-/** What the source needs of the metadata, as plain data that can pass to another thread. */
+/**
+ * The part of the cluster's metadata that the archiver needs, as plain data that can pass to
+ * another thread.
+ */
 import { endpointOf, erasuresIn, isRestoring, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { logNameOf } from '../names.ts'

@@ -1,4 +1,4 @@
-/** Finds the point from which a topic comes back. */
+/** Chooses the point of the archive from which a topic is restored. */
 import { isDamage } from '../../archive/index.ts'
 import type { ArchiveReader, Point } from '../../archive/index.ts'
 import { isoTime, someOf } from '../../base/index.ts'

@@ -1,4 +1,7 @@
-/** What the coordinators' logs in a point say about one topic, folded with the coordinators' own code. */
+/**
+ * Reads the coordinators' state for one topic from a point of the archive, by replaying the
+ * coordinators' logs with the coordinators' own code.
+ */
 import { inStoredOrder } from '../../archive/index.ts'
 import type { LogExtent, Point } from '../../archive/index.ts'
 import { present, ZERO_UUID } from '../../base/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Fills the partitions of a marked topic. A pass asks the leaders where their logs end, and sends
- * the rest. After any failure a new pass begins, so a retry is the same as running the command again.
+ * Copies archived batches into the partitions of a topic that is being restored. Each pass asks the
+ * leaders where their logs end, and sends the remaining batches. After any failure a new pass
+ * begins, so a retry is the same as running the command again.
  */
 import { inStoredOrder } from '../../archive/index.ts'
 import type { ArchiveReader, Salvage } from '../../archive/index.ts'

@@ -1,4 +1,7 @@
-/** Gives groups their offsets back. A marked topic takes them even while a group has members. */
+/**
+ * Restores the committed offsets of groups. A topic with the restore mark accepts these commits
+ * even while a group has members.
+ */
 import { committedOffsets } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

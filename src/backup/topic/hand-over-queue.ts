@@ -1,4 +1,7 @@
-/** Tells a restored queue's shared state the new ids of its topics, so that cancelled jobs stay so. */
+/**
+ * Tells a restored queue's shared state the new ids of the queue's topics, so that cancelled jobs
+ * stay cancelled.
+ */
 import type { Point } from '../../archive/index.ts'
 import { present } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

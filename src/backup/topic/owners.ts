@@ -1,4 +1,7 @@
-/** Checks that a whole log or queue can come back. */
+/**
+ * Lists the topics of a replicated log or a job queue, and checks that they can be restored
+ * together.
+ */
 import type { ArchiveReader, Point } from '../../archive/index.ts'
 import { isoTime, queueOfTopic, queueTopicsByRole } from '../../base/index.ts'
 import { findGroup, ownerOfTopic, possibleTopicsOf } from '../../client/admin/index.ts'

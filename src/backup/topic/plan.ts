@@ -1,4 +1,6 @@
-/** What a point holds of one topic, and the topic that is made of it. Pure. */
+/**
+ * Plans the restore of one topic: its partitions, settings and archived records at a point. Pure.
+ */
 import { sizeOf } from '../../archive/index.ts'
 import type { ArchivedLog, Point } from '../../archive/index.ts'
 import { parseConfig, RESTORE_KEY, RESTORED_EPOCH_LEAP, topicConfig } from '../../metadata/index.ts'

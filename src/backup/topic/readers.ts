@@ -1,4 +1,7 @@
-/** Plans what becomes of those who read a restored topic: share groups, and a log's named readers. */
+/**
+ * Plans what happens to the readers of a restored topic: share groups, and the named readers of a
+ * replicated log.
+ */
 import { inStoredOrder } from '../../archive/index.ts'
 import { findGroup } from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'

@@ -4,11 +4,11 @@
  * 1. Create it with a mark that names the point (`metadata/restore-mark.ts`). Clients do not see it.
  * 2. Append the archived batches, end the open transactions, and set the log starts.
  * 3. Give the groups their offsets back. A queue that is restored whole also gets its group's settings.
- * 4. Remove the mark, when all topics have come so far. A queue's shared state comes first, and is told
- *    the new ids of the queue's topics.
+ * 4. Remove the mark, once all topics have finished step 3. The topics of a queue's shared state
+ *    lose their marks first, and the shared state is told the new ids of the queue's topics.
  *
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
- * restore goes on when it is run again, and two of the same point do no harm to each other.
+ * restore goes on when it is run again, and two restores of the same point do not conflict.
  */
 import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'

@@ -6,7 +6,7 @@ import { errorCodes } from '../../protocol/index.ts'
 const PATIENCE_MS_MIN = 60_000
 
 /**
- * Repeats `work` while it fails for a reason that may pass. The patience begins anew whenever `work`
+ * Repeats `work` while it fails for a reason that may pass. The time limit restarts whenever `work`
  * calls `onProgress`.
  */
 export async function withRestoreRetries<T>(

@@ -1,4 +1,7 @@
-/** Gives a queue's share group its settings back, and its record of which jobs are finished. */
+/**
+ * Restores the settings of a queue's share group, and the group's record of which jobs are
+ * finished.
+ */
 import type { ArchivedLog, Point } from '../../archive/index.ts'
 import { counted, partitionName, present } from '../../base/index.ts'
 import {
@@ -82,7 +85,7 @@ export async function restoreShareGroup(
   await setPlaces(client, { group, places }, onWarning)
 }
 
-/** Rejects with KafkaError if {@link restoreShareGroup} would lack a right. */
+/** Rejects with KafkaError if {@link restoreShareGroup} would lack a permission. */
 export async function checkShareGroupRights(
   client: ClusterClient,
   group: string,
@@ -111,7 +114,10 @@ async function setConfigs(
   if (changes.length > 0) await alterConfigs(client, { kind: 'group', name }, changes, validateOnly)
 }
 
-/** For a group that is not restored itself. A user without rights on it still gets the topic back. */
+/**
+ * For a group that is not restored itself. A user without permissions on the group still gets the
+ * topic back.
+ */
 export async function restorePlaces(
   client: ClusterClient,
   share: SharePlaces,

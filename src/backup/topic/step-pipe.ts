@@ -1,4 +1,7 @@
-/** Sends the steps of a restore to their leaders: many in a request, and several requests at once. */
+/**
+ * Sends the steps of a topic restore to the partition leaders in RestoreAppend requests. A request
+ * carries many steps, and several requests are in flight at once.
+ */
 import { partitionName, present, ZERO_UUID } from '../../base/index.ts'
 import type { TopicState } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
@@ -99,7 +102,7 @@ export class StepPipe {
   }
 }
 
-/** Asks with a request without steps. Throws KafkaError without the right. */
+/** Asks with a request without steps. Throws KafkaError if the user lacks the permission. */
 export async function canRestore(node: NodeConnection): Promise<boolean> {
   try {
     const { errorCode } = await sendSteps(node, ZERO_UUID, [])

@@ -1,4 +1,7 @@
-/** The topic in the running cluster: looks at it, creates it, and hands it over. */
+/**
+ * Manages the restored topic in the running cluster: describes the topic, creates it with the
+ * restore mark, and removes the mark at the end.
+ */
 import {
   alterTopicConfigs,
   createTopics,
