@@ -1,4 +1,7 @@
-/** What the loss of all disks would take now. Only a backup helps against that failure. Pure. */
+/**
+ * Reports the state of the backup, and which records the loss of all disks would destroy now. Only
+ * a backup protects against that failure. Pure.
+ */
 import { formatAgo, partitionKey } from '../base/index.ts'
 import type { ArchiverReport, BackupReport, ReportedGap, ReportedPoint } from '../http/index.ts'
 

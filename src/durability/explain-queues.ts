@@ -1,9 +1,10 @@
 /**
- * Explains after which failures a share group can get a record again that it has accepted. Pure.
+ * Explains after which failures a share group can be given a record again that the group has
+ * already accepted. Pure.
  *
- * An accept is an acknowledged write to `__share_group_state`. `__consumer_offsets` remembers in
- * which partitions the group has such state: if that is lost, they start anew. So an accept is as
- * durable as a record in the weaker of the two topics.
+ * Accepting a record is an acknowledged write to `__share_group_state`. `__consumer_offsets` lists
+ * the partitions in which the group has share state. If that list is lost, the group starts those
+ * partitions anew. So an accept is as durable as a record in the less durable of the two topics.
  */
 import { explainDurability, isWorse } from './explain.ts'
 import type { Statement } from './explain.ts'

@@ -1,4 +1,4 @@
-/** Asks nodes to put what they hold in the page cache on disk now. */
+/** Asks nodes to flush their logs from the page cache to disk now. */
 import type { HttpNodes } from '../client/http/index.ts'
 import { httpUrl } from '../client/http/index.ts'
 import type { ClientIo } from '../client/index.ts'

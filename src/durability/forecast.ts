@@ -1,4 +1,6 @@
-/** What a failure of some nodes would cost right now, and the cheapest cure. Pure. */
+/**
+ * Predicts what a failure of some nodes would cost right now, and names the cheapest remedy. Pure.
+ */
 import type { RestoreAfterLoss } from './backup.ts'
 import { EVERYTHING, NO_LOSS } from './exposure.ts'
 import type { Loss, PartitionExposure } from './exposure.ts'

@@ -1,4 +1,8 @@
-/** Finds topics that a power cut can set back further than the offsets of their writers. Pure. */
+/**
+ * Finds topics that are acknowledged without a flush while `__consumer_offsets` is flushed. After a
+ * power cut, a program that writes to such a topic can resume past input whose output was lost.
+ * Pure.
+ */
 import { OFFSETS_TOPIC } from '../metadata/index.ts'
 import { isFlushedBeforeAck } from './facts/topic-facts.ts'
 import type { Racks, TopicFacts } from './facts/topic-facts.ts'

@@ -1,4 +1,7 @@
-/** Checks on a backup that is turned on. To have none is a choice, and no finding. Pure. */
+/**
+ * Checks on the backup, if it is turned on. Running without a backup is a valid choice, and causes
+ * no finding. Pure.
+ */
 import { formatAgo, isoTime, partitionName } from '../../base/index.ts'
 import type { Broker } from '../../client/admin/index.ts'
 import { isNewFork } from '../../http/index.ts'

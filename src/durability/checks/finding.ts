@@ -1,4 +1,4 @@
-/** What the doctor finds. */
+/** A finding of `highwater doctor`: a problem, with its evidence and advice. */
 
 /** `critical`: records cannot be written or read, or are being lost. `warning`: one failure may bring that about. `note`: good to know. */
 export type Severity = 'critical' | 'warning' | 'note'

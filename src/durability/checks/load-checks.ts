@@ -1,4 +1,4 @@
-/** Which brokers are saturated, and by what. */
+/** Checks which brokers are saturated, and by what. */
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'

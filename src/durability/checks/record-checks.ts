@@ -1,4 +1,7 @@
-/** Checks on stored records: unflushed ones, ones that groups have missed, ones in hanging transactions, and ones with wrong timestamps. Pure. */
+/**
+ * Checks on stored records: records that are not flushed, that groups have missed, that belong to
+ * hanging transactions, or that have wrong timestamps. Pure.
+ */
 import { isoTime, partitionName } from '../../base/index.ts'
 import { outOfRangeText } from '../../client/admin/index.ts'
 import type { OutOfRange } from '../../client/admin/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Finds settings by which one broker deletes what the others keep. As in Apache Kafka, each broker
- * acts on its own values while it leads a partition or coordinates a group. Pure.
+ * Finds settings that make one broker delete data that the other brokers would keep. As in Apache
+ * Kafka, each broker acts on its own values while it leads a partition or coordinates a group.
+ * Pure.
  */
 import type { Setting } from '../../client/admin/index.ts'
 import { convertSynonym, synonymsOfTopicKey } from '../../metadata/index.ts'

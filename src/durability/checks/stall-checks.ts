@@ -1,4 +1,7 @@
-/** Disks that hang or are slow, and what follows from that. Pure. */
+/**
+ * Checks on hanging or slow disks, on stalled commits, and on replicas that have left the in-sync
+ * set because of their disk. Pure.
+ */
 import { manualPage, stalledCommitsText } from '../../base/index.ts'
 import { sickDiskText, steppedAsideText } from '../../client/admin/index.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'

@@ -1,4 +1,4 @@
-/** Checks on how full stores are, and on what waits in them. Pure. */
+/** Checks on how full stores are, and on messages that are waiting in stores. Pure. */
 import { isoTime } from '../../base/index.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'

@@ -1,4 +1,7 @@
-/** Asks the nodes for the state of the backup, and the leaders for what it lacks. */
+/**
+ * Asks the nodes for the state of the backup, and asks the leaders how many records the backup
+ * lacks.
+ */
 import { partitionName } from '../../base/index.ts'
 import { describeTopics, listBrokers } from '../../client/admin/index.ts'
 import type { PartitionState } from '../../client/admin/index.ts'
@@ -96,7 +99,10 @@ async function readBounds(
   }))
 }
 
-/** Asks each leader once, and leaves out what it does not answer: a sick cluster must not delay the report. */
+/**
+ * Asks each leader once, and leaves out what it does not answer: a degraded cluster must not delay
+ * the report.
+ */
 async function readOffsets(
   client: ClusterClient,
   partitions: readonly PartitionState[],

@@ -1,6 +1,7 @@
 /**
- * Finds the values that are set through the cluster and change nothing. The nodes say so in each
- * key's documentation, so a broker of Apache Kafka, which obeys them, gives no finding.
+ * Finds dynamic broker settings and topic settings that have no effect. A Highwater node says so in
+ * the documentation of each such key. An Apache Kafka broker obeys these keys, and so causes no
+ * finding.
  */
 import { describeConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
 import type { Broker, ConfigValue } from '../../client/admin/index.ts'

@@ -7,7 +7,11 @@ import type { BrokerSecurity, SecurityFacts } from '../../security/risks/index.t
 import { attempt } from './attempt.ts'
 import type { BrokerFacts } from './cluster-facts.ts'
 
-/** @param unknown receives what could not be read */
+/**
+ * Reads each broker's settings and certificates, and the cluster's ACLs, for the security checks.
+ *
+ * @param unknown receives what could not be read
+ */
 export async function gatherSecurity(
   client: ClusterClient,
   all: readonly BrokerFacts[],

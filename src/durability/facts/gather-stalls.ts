@@ -1,4 +1,7 @@
-/** Watches the groups that are behind, because one look cannot tell whether they move. */
+/**
+ * Observes the lagging groups for a while, because one observation cannot show whether a group
+ * makes progress.
+ */
 import { totalLag, unknownLags } from '../../client/admin/index.ts'
 import type { GroupLag } from '../../client/admin/index.ts'
 import {

@@ -1,4 +1,4 @@
-/** Finds the topics that the brokers must create for themselves, and cannot. */
+/** Finds the internal topics that the brokers need, but cannot create. */
 import { missingTopics } from '../../client/admin/index.ts'
 import { readEvents } from '../../client/http/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
