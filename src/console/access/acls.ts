@@ -1,4 +1,4 @@
-/** ACLs. A row joins those that differ only in their operation. */
+/** The endpoints for ACLs. ACLs that differ only in their operation are shown as one row. */
 import * as v from 'valibot'
 import { checkError } from '../../client/index.ts'
 import {

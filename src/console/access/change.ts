@@ -1,4 +1,7 @@
-/** The form of a change that the page previews while the user types. */
+/**
+ * The interface of an access change (users, ACLs, quotas, transactions) that the page previews
+ * while the user types.
+ */
 import type * as v from 'valibot'
 import { KafkaError } from '../../client/index.ts'
 import type { Plan } from '../../client/security/index.ts'
@@ -8,7 +11,7 @@ import type { Context } from '../core/endpoint.ts'
 
 export interface PlannedChange<Name extends keyof AccessForms> {
   readonly query: v.GenericSchema<unknown, AccessForms[Name]>
-  /** Changes nothing, and refuses what `run` would refuse, except for a missing right. */
+  /** Changes nothing, and refuses what `run` would refuse, except for a missing permission. */
   plan(context: Context, form: AccessForms[Name]): Promise<Plan>
   run(context: Context, form: AccessForms[Name]): Promise<AccessDone>
 }
@@ -18,7 +21,7 @@ export function authorOf({ cluster }: Context): Caller | null {
   return cluster.setup.user
 }
 
-/** Names the right in a refusal, because Kafka's error does not. */
+/** Names the missing permission in a refusal, because Kafka's error does not. */
 export async function needing<T>(right: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer

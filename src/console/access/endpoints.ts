@@ -1,4 +1,4 @@
-/** The endpoints of this floor, by the table of `worker/routes.ts` that they belong in. */
+/** The endpoints of `access/`, grouped by the table of `worker/routes.ts` in which they belong. */
 import * as v from 'valibot'
 import type { AccessForms, AccessViews, Questions } from '../contract/index.ts'
 import { validate } from '../core/endpoint.ts'

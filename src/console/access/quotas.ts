@@ -1,4 +1,4 @@
-/** Client quotas. */
+/** The endpoints that list and change client quotas. */
 import * as v from 'valibot'
 import {
   alterQuotas,

@@ -1,4 +1,4 @@
-/** What the pages say about how the cluster is secured. */
+/** Describes how the cluster is secured, for the console's pages. */
 import { findScramListener, readPolicy } from '../../client/security/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Cluster } from '../core/cluster.ts'

@@ -1,4 +1,7 @@
-/** Transactions as their coordinators know them, and those that hang in a partition. */
+/**
+ * The endpoints for transactions: transactions that a coordinator knows, and transactions that hang
+ * in a partition.
+ */
 import * as v from 'valibot'
 import { partitionName, someOf } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

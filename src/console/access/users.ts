@@ -1,4 +1,7 @@
-/** SCRAM users. A password is only in the body of its change, and in the `secrets` of the answer. */
+/**
+ * The endpoints for SCRAM users. A password appears only in the body of the request that sets it,
+ * and in the `secrets` of the response.
+ */
 import * as v from 'valibot'
 import { someOf } from '../../base/index.ts'
 import {

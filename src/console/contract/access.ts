@@ -1,4 +1,7 @@
-/** Users, ACLs, quotas and transactions. A change takes the texts of its form, and the back end reads them. */
+/**
+ * The types for users, ACLs, quotas and transactions. A change carries the raw text fields of its
+ * form, and the back end parses them.
+ */
 import type { ListQuery, Listed } from './lists.ts'
 
 export interface AccessViews {

@@ -1,4 +1,7 @@
-/** All that the page and the back end know of each other. Types only; the few rules that both apply are in `order.ts` and `text.ts`. */
+/**
+ * The contract between the console's page and its back end. This file exports only types. The few
+ * functions that both sides use are in `order.ts` and `text.ts`.
+ */
 export type * from './access.ts'
 export type * from './calls.ts'
 export type * from './job-queues.ts'

@@ -1,4 +1,4 @@
-/** What all lists share. */
+/** The types that all list views share. */
 
 export interface ListQuery {
   search: string

@@ -1,4 +1,7 @@
-/** Replicated logs. An error's text may quote a change, so only {@link LogCalls} have it. */
+/**
+ * The types for replicated logs. An error's text may quote a log's data, so only {@link LogCalls}
+ * return such texts.
+ */
 import type { JobValue } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { Service } from './topics.ts'

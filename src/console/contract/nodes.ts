@@ -1,4 +1,7 @@
-/** One node, and the last hour. A null figure means "unknown". */
+/**
+ * The types for the view of one node, and for the metrics of the last hour. A null figure means
+ * "unknown".
+ */
 import type { PartitionService, Service } from './topics.ts'
 
 export interface Point {

@@ -1,4 +1,7 @@
-/** The order of a table's rows. The page sorts whole lists by these rules, and the back end those that it cuts. Pure. */
+/**
+ * The sort order of a table's rows. The page sorts complete lists by these rules, and the back end
+ * sorts the lists that it truncates. Pure.
+ */
 
 /** What a row is sorted by. Null and undefined mean "unknown". */
 export type SortKey = string | number | null | undefined

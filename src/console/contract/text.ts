@@ -1,4 +1,4 @@
-/** Rules for text that both sides go by. */
+/** Limits and checks on text that both the page and the back end apply. */
 
 /** The page shows and decodes this much of a key or value. */
 export const SHOWN_BYTES_MAX = 300_000

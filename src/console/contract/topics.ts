@@ -1,4 +1,6 @@
-/** The list of topics, and what creates, grows, purges and deletes one. */
+/**
+ * The types for the list of topics, and for the calls that create, grow, purge and delete a topic.
+ */
 import type { Listed } from './lists.ts'
 
 export interface TopicOwner {

@@ -6,7 +6,7 @@ import type { TopicLayout } from '../../http/index.ts'
 /** Sends a GET to the node that serves this console. */
 type AskOwnNode = (path: string) => Promise<unknown>
 
-/** Reads all topics that one user sees, and again only if one has changed. */
+/** Reads all topics that one user sees, and reads them again only if a topic has changed. */
 export class AllTopics {
   readonly #ask: AskOwnNode
   #known: { readonly version: number; readonly topics: readonly TopicFacts[] } | null = null

@@ -1,4 +1,7 @@
-/** An endpoint is a schema for its query and a function that answers it. Views and calls have this one form. */
+/**
+ * Defines an endpoint: a schema for a query, and a function that answers the query. Both views and
+ * calls are endpoints.
+ */
 import * as v from 'valibot'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Listed } from '../contract/index.ts'

@@ -1,4 +1,7 @@
-/** What the worker asks the broker's thread during a request. The gate answers with the user's rights. */
+/**
+ * The queries that the worker thread sends to the gate, on the broker's thread, during a request.
+ * The gate answers with the permissions of the request's user.
+ */
 import type { PlainResponse } from '../../io/index.ts'
 
 export type GateQuestion =

@@ -1,4 +1,4 @@
-/** The logs and queues that own topics and groups. */
+/** Finds the replicated logs and job queues that own topics and groups. */
 import * as v from 'valibot'
 import { listOwners } from '../../client/admin/index.ts'
 import type { Owner } from '../../client/admin/index.ts'

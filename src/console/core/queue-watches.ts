@@ -1,6 +1,7 @@
 /**
- * Keeps what one user's pages know of job queues. A queue's shared state is costly to load, and a
- * rate needs earlier samples. Both must outlast a page, which subscribes anew whenever its address changes.
+ * Caches the state of job queues for one user's pages. A queue's shared state is costly to load,
+ * and computing a rate needs earlier samples. Both must outlive a subscription, because a page
+ * subscribes again whenever its URL changes.
  */
 import type { ClusterClient } from '../../client/index.ts'
 import type { Timer } from '../../io/index.ts'

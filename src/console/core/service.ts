@@ -1,4 +1,7 @@
-/** Whether topics can be read and written now, by the arithmetic of "Pull the plug". */
+/**
+ * Computes whether the partitions of topics can be read and written now. The failure forecast
+ * ("Pull the plug") uses the same calculation.
+ */
 import { outageNow } from '../../durability/index.ts'
 import type { PartitionFacts, TopicFacts } from '../../durability/index.ts'
 import type { PartitionService, Service } from '../contract/index.ts'

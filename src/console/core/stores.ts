@@ -1,4 +1,7 @@
-/** Which logs are stores, and what waits in those. No page waits long for that. */
+/**
+ * Finds out which replicated logs are stores, and reads the status of those stores. A page waits at
+ * most a second for each of the two results.
+ */
 import type { ClusterClient } from '../../client/index.ts'
 import { within } from '../../io/index.ts'
 import { findStores } from '../../replicated/inspect/store/index.ts'

@@ -1,4 +1,7 @@
-/** On a secured cluster: how the console reaches the brokers with the rights of one user; see server/connections/impersonation.ts. */
+/**
+ * Connects the console to the brokers of a secured cluster with the permissions of one user. See
+ * server/connections/impersonation.ts.
+ */
 import { ClusterClient, parseBootstrap } from '../../client/index.ts'
 import type { Address, ClientIo } from '../../client/index.ts'
 import { HttpCallRequest, HttpCallResponse } from '../../protocol/extensions/index.ts'

@@ -1,4 +1,7 @@
-/** The console on the broker's thread. It serves the page's files, and hands all other work to the worker thread. */
+/**
+ * The part of the console that runs on the broker's thread. It serves the page's files, and hands
+ * all other work to the worker thread.
+ */
 import type { Address } from '../../client/index.ts'
 import { asBroker, seesSubject, whyNoChanges, whyNoMessages } from '../../http/index.ts'
 import type { ServedNode, HttpCaller, WebConsole } from '../../http/index.ts'
@@ -20,7 +23,7 @@ export interface ConsoleHost {
   readonly registryUrl: string | null
   readonly registryLogin?: WorkerSetup['registryLogin']
   readonly startAgain: string | null
-  /** Only on a node with a schema registry: sends it a GET, with the visitor's rights. */
+  /** Only on a node with a schema registry: sends it a GET, with the visitor's permissions. */
   readRegistry?(visitor: HttpCaller | null, target: string): Promise<PlainResponse>
   /** The node's plaintext listeners. */
   kafka(): readonly Address[]

@@ -1,4 +1,7 @@
-/** Turns one fetch into records, and finds out what became of their transactions. */
+/**
+ * Turns one fetch response into records, and finds out whether their transactions are committed,
+ * aborted or open.
+ */
 import { AbortedFilter, batchesOf } from '../../client/consumer/index.ts'
 import type { FetchedPartition } from '../../client/consumer/index.ts'
 import type { DecodedParts } from '../../client/decoding/index.ts'

@@ -1,4 +1,4 @@
-/** The page has no schemas for the coordinators' topics, so their records are decoded here. */
+/** Decodes the records of the coordinators' internal topics, for which the page has no schemas. */
 import { COORDINATOR_TOPICS } from '../../metadata/index.ts'
 import type { Chunk, ChunkRecord } from './chunk.ts'
 

@@ -1,4 +1,7 @@
-/** The jobs and schedules of a job queue. Their ids, values and errors count as messages. */
+/**
+ * The calls that read the jobs and schedules of a job queue. Their ids, values and errors need the
+ * same access as messages.
+ */
 import * as v from 'valibot'
 import { toHex, toText } from '../../client/decoding/index.ts'
 import { nullOnError } from '../../client/index.ts'

@@ -1,3 +1,5 @@
+/** The call that reads the changes of a replicated log, and the texts of the log's errors. */
+
 import * as v from 'valibot'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
 import { describeStoreRecord, findLostRecords, isUpkeep } from '../../store/description/index.ts'

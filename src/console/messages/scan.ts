@@ -1,6 +1,7 @@
 /**
- * One short scan of some ranges. It returns what it found and the ranges that are left, and keeps
- * no state. The page holds the position, so a retry can neither skip nor repeat a record.
+ * Scans some offset ranges for a short time. A scan returns the records that it found and the
+ * ranges that are left, and keeps no state. The page holds the position, so a retry can neither
+ * skip nor repeat a record.
  */
 import type { Message, Range, Rest, Scan, ScanQuery } from '../contract/index.ts'
 import type { Chunk } from './chunk.ts'

@@ -1,7 +1,8 @@
 /**
- * Decides which records a scan sends to the page. A search must find what the page shows, and only
- * the page can decode by a schema. So such records go to it as candidates, unless their other
- * parts or the page's clues rule them out. Pure.
+ * Decides which records a scan sends to the page. A search must match the text that the page shows,
+ * and only the page can decode by a schema. So records with a schema are sent to the page as
+ * candidates, unless their other parts or the page's clues (`client/search/clues.ts`) exclude them.
+ * Pure.
  */
 import { frameOf, guessNumber, isNumberFormat, numberOf } from '../../client/decoding/index.ts'
 import { clueTest, hasConditions, Matcher } from '../../client/search/index.ts'

@@ -1,4 +1,7 @@
-/** Fetches from the leaders as a consumer without a group does, at a pace that spares them. */
+/**
+ * Fetches records from the leaders as a consumer without a group does, at a limited rate so as not
+ * to overload the leaders.
+ */
 import { partitionName } from '../../base/index.ts'
 import { checkError, findLeaders, KafkaError } from '../../client/index.ts'
 import { fetchOnce } from '../../client/consumer/index.ts'

@@ -1,6 +1,7 @@
 /**
- * A store's tables and rows. Each call loads the store with its user's rights, and keeps nothing. The
- * thread loads one store at a time and only up to a size, so that no number of calls fills the node.
+ * The calls that read a store's tables and rows. Each call loads the store with the permissions of
+ * the call's user, and caches nothing. The worker thread loads one store at a time, and only up to
+ * a size limit, so that no number of calls can exhaust the node's memory.
  */
 import * as v from 'valibot'
 import { Semaphore } from '../../base/index.ts'

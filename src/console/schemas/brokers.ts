@@ -1,4 +1,4 @@
-/** For a console without a schema registry: which brokers have one. */
+/** Finds the brokers that serve a schema registry, for a console whose own node has no registry. */
 import * as v from 'valibot'
 import type { Questions } from '../contract/index.ts'
 import { missingTexts } from '../core/cluster.ts'

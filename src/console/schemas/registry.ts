@@ -1,4 +1,7 @@
-/** The console's schema registry: an outside one if that is set, or else the node's own. No login leaves the node. */
+/**
+ * Chooses the console's schema registry: an external registry if one is configured, or else the
+ * node's own registry. The registry's credentials are never sent to the page.
+ */
 import { present } from '../../base/index.ts'
 import { registryAccess, SchemaRegistry } from '../../client/registry/index.ts'
 import { topicOfSubject } from '../../http/index.ts'

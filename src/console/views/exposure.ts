@@ -1,4 +1,7 @@
-/** What is on no disk now, and what a failure would cost. `highwater cluster exposure` uses the same arithmetic. */
+/**
+ * The view of the records that are on no disk now, and of what a failure would cost. `highwater
+ * cluster exposure` uses the same calculation.
+ */
 import * as v from 'valibot'
 import {
   allDisksLost as lossOfAllDisks,

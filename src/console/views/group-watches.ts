@@ -1,6 +1,6 @@
 /**
- * Remembers what each user's open pages have seen of a group. A page subscribes anew whenever its
- * address changes, and a diagnosis must outlast that.
+ * Keeps the observations of a group for each user's open pages. A page subscribes again whenever
+ * its URL changes, and the diagnosis of the group's lag must outlive the subscription.
  */
 import { observeGroup, see, seeAgain } from '../../client/groups/index.ts'
 import type { Watch } from '../../client/groups/index.ts'

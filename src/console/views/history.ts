@@ -1,4 +1,4 @@
-/** The last hour, as the nodes remember it. */
+/** The view of the metrics that the nodes have kept for the last hour. */
 import * as v from 'valibot'
 import { readLagHistory, readTrafficHistory } from '../../client/http/index.ts'
 import type { HttpNodes } from '../../client/http/index.ts'

@@ -1,4 +1,7 @@
-/** The logs of `highwater/log/replicated`. These views reveal no change, and no error's text. */
+/**
+ * The views of replicated logs (`highwater/log/replicated`). These views reveal neither a log's
+ * data nor the text of an error.
+ */
 import * as v from 'valibot'
 import type { Owner } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

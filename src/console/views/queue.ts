@@ -1,4 +1,7 @@
-/** What a share group has in flight, as its partitions' leaders tell it, and where its dead records go. */
+/**
+ * The view of a share group: the records in flight, as the partition leaders report them, and where
+ * the group's dead letters go.
+ */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { describeConfigs } from '../../client/admin/index.ts'

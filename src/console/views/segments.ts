@@ -1,4 +1,7 @@
-/** The files of one replica. Only its own node can see them, so that node is asked. */
+/**
+ * The view of one replica's files. Only the node that hosts the replica can see the files, so the
+ * view asks that node.
+ */
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
 import type { LogFiles, Views } from '../contract/index.ts'

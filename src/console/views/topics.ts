@@ -1,4 +1,7 @@
-/** The list of topics, and single ones. The list reads no more than its rows and its order need. */
+/**
+ * The views of the topic list and of a single topic. The list reads only the data that it needs to
+ * sort and to fill the rows shown.
+ */
 import * as v from 'valibot'
 import { slices, sortedByText } from '../../base/index.ts'
 import { KafkaError } from '../../client/index.ts'

@@ -1,7 +1,7 @@
 /**
- * Puts the observations of one record in order. Pure.
+ * Orders the observed steps of one record on its way through the cluster. Pure.
  *
- * Nodes look about once a millisecond, so they can notice a cause later than its effect. Every time
+ * Nodes poll about once a millisecond, so they can notice a cause later than its effect. Every time
  * is therefore an upper bound, and a cause gets the time of its effect if that is earlier. Only
  * observed steps are listed.
  */

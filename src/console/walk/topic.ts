@@ -1,4 +1,7 @@
-/** The walk has a topic of its own, so that its settings affect nobody's data. */
+/**
+ * Manages the topic `highwater-walk`, in which the console traces a record (`walk.ts`). The topic
+ * is separate, so that its settings affect no user's data.
+ */
 import { Backoff, KafkaError } from '../../client/index.ts'
 import { alterConfigs, createTopic } from '../../client/admin/index.ts'
 import type { TopicFacts } from '../../durability/index.ts'

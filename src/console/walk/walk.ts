@@ -1,4 +1,7 @@
-/** The walk of a record: a real producer sends it, a real consumer waits for it, and each replica times it. */
+/**
+ * Traces one record through the cluster (a "walk"): a real producer sends the record, a real
+ * consumer waits for it, and each replica reports its timings.
+ */
 import * as v from 'valibot'
 import { httpUrl } from '../../client/http/index.ts'
 import { FetchLoop } from '../../client/consumer/index.ts'

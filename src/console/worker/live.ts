@@ -1,4 +1,7 @@
-/** Sends the views that a page shows as server-sent events: each at once, and again whenever it has changed. */
+/**
+ * Sends the views that a page shows as server-sent events. Each view is sent immediately, and again
+ * whenever it has changed.
+ */
 import * as v from 'valibot'
 import type { Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
