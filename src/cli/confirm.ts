@@ -1,10 +1,12 @@
 /**
- * The one rule for commands that destroy something. With `--dry-run` they say what would be lost, and
- * change nothing. On a terminal they say the same and ask, unless `--yes` is given. A script is never
- * asked, and causes no further request. `commands/destructive.test.ts` lists these commands.
+ * Implements `--dry-run`, `--yes` and the confirmation prompt for all destructive commands. With
+ * `--dry-run` a command says what would be lost, and changes nothing. On a terminal the command
+ * says the same and asks for confirmation, unless `--yes` is given. Without a terminal, as in a
+ * script, the command does not ask, and sends no extra request to find the loss.
+ * `commands/destructive.test.ts` lists these commands.
  *
- * A command makes its plan and its checks before it asks, so that the dry run and the real run share
- * them. `findLoss` only describes that plan, or narrows it to what the user is shown.
+ * A command makes its plan and its checks before it asks, so that the dry run and the real run
+ * share them. `findLoss` only describes that plan, or narrows the plan to what the user is shown.
  */
 import type { Command } from 'commander'
 import { note, printJson, printText } from './command-kit.ts'

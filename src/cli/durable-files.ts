@@ -60,7 +60,7 @@ async function syncName(path: string): Promise<void> {
   try {
     await nodeDisk.syncDirectory(dirname(path))
   } catch (error) {
-    // A user may write into a directory without the right to open it.
+    // A user may write into a directory without permission to open it.
     if (!(error instanceof DiskError && error.code === 'DENIED')) throw error
   }
 }

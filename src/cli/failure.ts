@@ -1,3 +1,5 @@
+/** The errors and exit codes of the commands, and how a failure is reported. */
+
 import { printErr } from './output.ts'
 
 /** The exit codes of every command. */

@@ -1,4 +1,7 @@
-/** Answers a misspelt topic or group with the nearest name. Loaded only after such a failure. */
+/**
+ * Suggests the nearest existing name for a misspelt topic or group. This file is loaded only after
+ * a command has failed on such a name.
+ */
 import { listGroups, nearestName, visibleTopics } from '../client/admin/index.ts'
 import { nullOnError } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
@@ -6,7 +9,10 @@ import { oneLine } from './output.ts'
 
 type Kind = 'topic' | 'group'
 
-/** A cluster with ACLs does not tell whether a name exists that the user has no right to. */
+/**
+ * A cluster with ACLs does not tell whether a name exists if the user has no permission for that
+ * name.
+ */
 const KIND_OF_CODE: ReadonlyMap<string, Kind> = new Map([
   ['UNKNOWN_TOPIC_OR_PARTITION', 'topic'],
   ['TOPIC_AUTHORIZATION_FAILED', 'topic'],

@@ -1,6 +1,7 @@
 /**
- * The only place that writes to stdout and stderr (`output.test.ts` checks that). Group ids, client
- * ids and error messages are other people's text, and a terminal obeys the control characters in it.
+ * The only place that writes to stdout and stderr (`output.test.ts` checks that). It escapes
+ * control characters, because group ids, client ids and error messages are untrusted text, and a
+ * terminal would obey the control characters in that text.
  */
 import { escapeHidden } from '../base/index.ts'
 

@@ -1,4 +1,7 @@
-/** Commands that change a topic or a group spare the parts of logs and queues, unless `--force` is given. */
+/**
+ * Keeps commands from changing the topics and groups of replicated logs and job queues, unless
+ * `--force` is given.
+ */
 import type { Command } from 'commander'
 import { checkOwners, OwnedError } from '../client/admin/index.ts'
 import type { PlannedChange } from '../client/admin/index.ts'

@@ -1,6 +1,7 @@
 /**
- * A preview makes the checks of its execution, as far as the cluster lets it without a change. It
- * still prints its plan, so that somebody with few rights can prepare a step for another.
+ * Makes the checks of a real run during a preview, as far as that is possible without changing the
+ * cluster. The preview prints its plan even if a check fails, so that a user with few permissions
+ * can prepare a step for another user.
  */
 import { checkClusterRights, checkGroupRight, checkTopicRights } from '../client/admin/index.ts'
 import { KafkaError, MissingRightError, nullOnError } from '../client/index.ts'
@@ -23,7 +24,10 @@ export function noteRefusal(errorCode: number, action: string, detail?: string):
   noteMissing(new KafkaError(errorCode, action, detail))
 }
 
-/** Without `--execute` and `--dry-run`, a missing right fails nothing: scripts look offsets up that way. */
+/**
+ * Without `--execute` and `--dry-run`, a missing permission fails nothing: scripts look offsets up
+ * that way.
+ */
 export function onMissingRight(options: { execute?: boolean; dryRun?: boolean }) {
   if (options.execute || options.dryRun) return noteMissing
   return (error: Error): void => note(oneLine(`--execute would be refused: ${error.message}`))
@@ -38,7 +42,7 @@ export async function previewCheck(check: Promise<void>, onMissing = noteMissing
 }
 
 /**
- * Notes the rights that the user lacks.
+ * Notes the permissions that the user lacks.
  *
  * @param action follows "Cannot"
  */

@@ -1,4 +1,7 @@
-/** From the arguments to the exit code. Only the command that runs is loaded: starting must be quick. */
+/**
+ * Runs the command line: parses the arguments, runs the command, and returns the exit code. Only
+ * the command that runs is loaded, so that the program starts quickly.
+ */
 import { Command, CommanderError } from 'commander'
 import { commands } from './commands/index.ts'
 import { exitCodes, reportFailure } from './failure.ts'

@@ -1,6 +1,7 @@
 /**
- * Commander keeps only the last value of an option that does not collect its values. Here a command
- * refuses that, or says so.
+ * Handles an option that is given twice although it takes one value. Commander would silently keep
+ * the last value. Here the command fails if the option selects what the command works on, and
+ * otherwise prints a note. `--format` and `--timeout` may be overridden silently.
  */
 import type { Command, Option } from 'commander'
 import { printErr } from './output.ts'

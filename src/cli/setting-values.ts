@@ -1,4 +1,4 @@
-/** Settings with units, where the commands read and show them. */
+/** Parses and formats the values of settings with units, for the commands. */
 import { plainSetting, readableSetting } from '../client/admin/index.ts'
 import { KafkaError } from '../client/index.ts'
 import { errorCodes } from '../protocol/index.ts'

@@ -1,4 +1,7 @@
-/** What signals do to a command. The table for users is in docs/operations/cluster.md. */
+/**
+ * Handles the signals that a command receives. docs/operations/cluster.md lists their effects for
+ * users.
+ */
 import { isatty } from 'node:tty'
 import { perRun } from './per-run.ts'
 

@@ -1,4 +1,6 @@
-/** The security flags of `test-cluster`, and how its command learns what to log in with. */
+/**
+ * The security flags of `test-cluster`, and how the command that it runs receives the credentials.
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { formatJaas } from '../security/sasl/index.ts'

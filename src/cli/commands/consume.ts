@@ -1,3 +1,5 @@
+/** `highwater consume`: reads and prints the records of topics. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { partitionName } from '../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `highwater context`: manages names for clusters, so that commands need no `--bootstrap`. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'

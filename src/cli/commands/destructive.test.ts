@@ -4,7 +4,10 @@ import { expect, it } from 'vitest'
 import { leavesOf, pathOf } from './commands.fixture.ts'
 import { commands } from './index.ts'
 
-/** At least with some arguments, these delete records, offsets, replicas, members, rights or settings. */
+/**
+ * At least with some arguments, these delete records, offsets, replicas, members, permissions or
+ * settings.
+ */
 const DESTRUCTIVE = {
   topic: 'alter delete elect-leaders erase trim',
   group: 'delete delete-offsets import-offsets reset-offsets skip',

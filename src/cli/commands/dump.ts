@@ -1,3 +1,5 @@
+/** `highwater dump`: shows the contents of the files in a log dir, without writing to them. */
+
 import { existsSync, statSync } from 'node:fs'
 import { Option } from 'commander'
 import type { Command } from 'commander'

@@ -1,3 +1,5 @@
+/** `highwater format`: prepares the log dirs of a node, with the flags of `kafka-storage`. */
+
 import { readFileSync } from 'node:fs'
 import type { Command } from 'commander'
 import { decodeSecretText } from '../../base/text-files/index.ts'

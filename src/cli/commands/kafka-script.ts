@@ -1,3 +1,5 @@
+/** `highwater kafka-script`: stands in for one of Kafka's scripts, such as `kafka-topics`. */
+
 import { Command, CommanderError } from 'commander'
 import { examples, printText, useClient } from '../command-kit.ts'
 import { exitCodes, reportFailure, UsageError } from '../failure.ts'

@@ -1,4 +1,7 @@
-/** What the commands share that take a replicated log's name or an embedded log's directory. */
+/**
+ * Helpers for the commands whose argument is a replicated log's name or an embedded log's
+ * directory.
+ */
 import { existsSync, statSync } from 'node:fs'
 import { resolve, sep } from 'node:path'
 import { InvalidArgumentError } from 'commander'

@@ -1,3 +1,5 @@
+/** `log describe`: shows a log's offsets, snapshots, readers and changes. */
+
 import type { Command } from 'commander'
 import { counted, formatSize, isoTime, manualPage } from '../../base/index.ts'
 import { describeDirectory } from '../../embedded/description/index.ts'

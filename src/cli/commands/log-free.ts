@@ -1,4 +1,6 @@
-/** `log remove-reader` and `log trim`, which free what a log holds, also on a full disk. */
+/**
+ * `log remove-reader` and `log trim`, which free a log's disk space. They also work on a full disk.
+ */
 import type { Command } from 'commander'
 import { counted, someOf } from '../../base/index.ts'
 import { operateDirectory } from '../../embedded/description/index.ts'

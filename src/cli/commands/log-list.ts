@@ -1,3 +1,5 @@
+/** `log list`: lists the replicated logs and stores. */
+
 import type { Command } from 'commander'
 import { formatSize } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

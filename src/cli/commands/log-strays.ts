@@ -1,3 +1,5 @@
+/** `log strays`: lists or deletes the partition directories that are not replicas of a node. */
+
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { formatSize } from '../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `highwater log`: registers the subcommands, and implements `log verify`. */
+
 import { existsSync, statSync } from 'node:fs'
 import type { Command } from 'commander'
 import { formatSize } from '../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `highwater produce`: writes records from stdin or from files to a topic. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { partitionName } from '../../base/index.ts'

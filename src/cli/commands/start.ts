@@ -1,3 +1,5 @@
+/** `highwater start`: starts a node or a local cluster, and runs until a stop signal. */
+
 import { resolve } from 'node:path'
 import { Option } from 'commander'
 import type { Command } from 'commander'

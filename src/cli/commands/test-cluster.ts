@@ -1,3 +1,5 @@
+/** `highwater test-cluster`: starts a cluster in memory, and runs a command against it. */
+
 import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'

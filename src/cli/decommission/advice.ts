@@ -1,4 +1,6 @@
-/** What an operator must know about a broker that leaves, beyond its replicas. */
+/**
+ * Advice for an operator who decommissions a broker, on matters other than the broker's replicas.
+ */
 import { describeConfigs, tryQuorum } from '../../client/admin/index.ts'
 import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

@@ -1,4 +1,6 @@
-/** What the cluster says about a broker that is to leave, and the moves that follow from it. */
+/**
+ * Reads the state of a broker that is being decommissioned, and plans the moves of its replicas.
+ */
 import { formatSize, partitionName, someOf } from '../../base/index.ts'
 import {
   describeTopics,

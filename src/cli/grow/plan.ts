@@ -1,6 +1,7 @@
 /**
- * What is left to do until the quorum and every topic have three replicas. Pure. The plan follows
- * from the cluster's state alone, so an interrupted run needs no notes.
+ * Plans the remaining steps of `cluster grow`, until the quorum and every topic have three
+ * replicas. Pure. The plan follows from the cluster's state alone, so an interrupted run needs no
+ * saved state.
  */
 import { manualPage, partitionName, someOf } from '../../base/index.ts'
 import { isBrokerCordoned } from '../../client/admin/index.ts'

@@ -1,4 +1,7 @@
-/** Finds the separator and the columns of a CSV file in its first rows, and refuses what is no header. */
+/**
+ * Finds the separator and the columns of a CSV file in its first rows, and refuses a first row that
+ * is not a valid header.
+ */
 import { decodeUtf8, InputError } from '../../base/text-files/index.ts'
 import { SEPARATORS, splitCsv } from '../../client/csv/index.ts'
 

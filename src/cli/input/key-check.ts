@@ -1,4 +1,4 @@
-/** Refuses the lines that `--key-delimiter` would not cut as its user means. */
+/** Refuses input lines that `--key-delimiter` would split differently than the user intends. */
 import { isUtf8 } from 'node:buffer'
 import { decodeUtf8, InputError } from '../../base/text-files/index.ts'
 import { isJson } from '../../client/decoding/index.ts'

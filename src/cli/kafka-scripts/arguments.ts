@@ -1,6 +1,7 @@
 /**
- * The arguments of one of Kafka's scripts. Each call takes out what it finds, so what is left in the
- * end is what nobody has understood. No option can be ignored by accident.
+ * Parses the arguments of one of Kafka's scripts. Each call removes the arguments that it
+ * recognizes, so the arguments that remain at the end are unsupported. No option can be ignored by
+ * accident.
  */
 import { UsageError } from '../failure.ts'
 

@@ -1,4 +1,4 @@
-/** What the forms of all scripts share. */
+/** The types and helpers for a form, which is one supported way to call one of Kafka's scripts. */
 import { anchored, javaRegExp } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { UsageError } from '../failure.ts'

@@ -1,6 +1,7 @@
 /**
- * Kafka's scripts, and the forms of them that health checks and init steps use. A form whose output
- * scripts read is a task that prints Kafka's lines. The others become a `highwater` command.
+ * The table of Kafka's scripts, with the ways to call them (forms) that health checks and init
+ * steps use. If other scripts parse a form's output, the form is a task that prints the same lines
+ * as Kafka's tool. Every other form is translated to a `highwater` command.
  */
 import { UsageError } from '../failure.ts'
 import { Arguments, missing } from './arguments.ts'

@@ -1,6 +1,6 @@
 /**
- * A cluster on one machine (`highwater start --nodes 3`): which node gets which ports, directory
- * and configuration. They name no racks, because they lose power together.
+ * Plans a cluster on one machine (`highwater start --nodes 3`): the ports, directory and
+ * configuration of each node. The nodes get no racks, because they all lose power together.
  */
 import { UsageError } from '../failure.ts'
 

@@ -1,12 +1,13 @@
 /**
- * How `start --again` asks the command that runs a local cluster to start one of its nodes. That
- * command starts the node itself, so the node gets the settings of the first start, and ends with it.
+ * How `start --again` asks the command that runs a local cluster to start one of its nodes. The
+ * running command starts the node, so the node gets the settings of the first start, and stops when
+ * that command stops.
  *
- * They talk through files in the data directory, which work on every system and need no port.
- * Whoever may write there could change the nodes' data anyway.
+ * The two processes talk through files in the data directory. Files work on every system and need
+ * no port. Whoever may write to that directory could change the nodes' data anyway.
  *
- *     again-NODE-PID.request   made by the asker; the cluster removes it, and so takes it on
- *     again-NODE-PID.answer    made by the cluster; the asker removes it
+ *     again-NODE-PID.request   written by `start --again`; the cluster accepts it by removing it
+ *     again-NODE-PID.answer    written by the cluster; `start --again` removes it
  */
 import {
   existsSync,

@@ -31,8 +31,8 @@ interface NodeProcess {
 
 /**
  * Runs each node in a process of its own until `stopped` resolves. A node that dies is reported,
- * and the others go on until `start --again` brings it back. One that cannot start at first ends
- * the whole attempt.
+ * and the other nodes keep running; `start --again` restarts the dead node. If a node fails at its
+ * first start, the whole cluster is stopped.
  *
  * A node stops when its stdin closes. On Windows any signal would kill it, and on every system the
  * pipe also closes when this process is killed, so no node is left behind.

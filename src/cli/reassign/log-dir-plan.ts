@@ -1,4 +1,7 @@
-/** The part of a plan that names log dirs: what it asks of the brokers, and how one is made. Pure. */
+/**
+ * The log dirs in a reassignment plan: derives the moves to request from the brokers, and plans
+ * moves between log dirs. Pure.
+ */
 import { comparePartitions, formatSize, partitionName } from '../../base/index.ts'
 import { isBrokerCordoned, placesOf } from '../../client/admin/index.ts'
 import type { LogDir, LogDirMove, LogDirs, ReplicaDir } from '../../client/admin/index.ts'

@@ -45,7 +45,7 @@ export async function withProgress(
   return { moving, silent: ids.filter((id) => !logDirs.has(id)) }
 }
 
-/** Says what has been copied in vain if these reassignments are cancelled. */
+/** Says which copied data would be deleted if these reassignments were cancelled. */
 export async function cancellationLosses(
   client: ClusterClient,
   reassignments: readonly Reassignment[],

@@ -1,4 +1,4 @@
-/** Applies the rule of `confirm.ts` to a change of users or ACLs. */
+/** Applies the dry run and the confirmation prompt of `confirm.ts` to a change of users or ACLs. */
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Plan } from '../../client/security/index.ts'

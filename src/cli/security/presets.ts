@@ -1,7 +1,7 @@
 /**
- * The rights of each role on a job queue and on a replicated log. `acl create --role` grants them,
- * docs/reference/roles.md is generated from them, and roles.test.ts and role-limits.test.ts in
- * test/security try them.
+ * The permissions of each role on a job queue and on a replicated log. `acl create --role` grants
+ * these permissions, docs/reference/roles.md is generated from them, and roles.test.ts and
+ * role-limits.test.ts in test/security test them.
  */
 import { layoutOf, topicsOf } from '../../queue/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
@@ -19,7 +19,10 @@ export interface Preset {
   readonly who: string
   /** The library's functions and methods that it allows, besides opening and closing. */
   readonly calls: readonly string[]
-  /** The calls of other roles that its rights allow too, because Kafka's ACLs are coarser. */
+  /**
+   * The calls of other roles that this role's permissions allow too, because Kafka's ACLs are
+   * coarser.
+   */
   readonly alsoAllows: readonly string[]
   readonly rights: readonly Rights[]
 }

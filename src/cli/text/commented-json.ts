@@ -1,4 +1,7 @@
-/** JSON that people write by hand. Avro's Java parser takes comments, so projects keep them in their schemas. */
+/**
+ * Handles JSON with comments. Avro's Java parser accepts comments, so handwritten schemas often
+ * have them.
+ */
 
 const STRING = String.raw`"(?:[^"\\\r\n]|\\.)*"`
 const COMMENT = new RegExp(String.raw`(${STRING})|//[^\r\n]*|/\*[^]*?\*/`, 'g')

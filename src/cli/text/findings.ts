@@ -1,4 +1,4 @@
-/** What the checks of `durability` have found, as text. */
+/** Formats the findings of the checks in the module `durability` as text. */
 import type { AllDisksLost, Finding } from '../../durability/index.ts'
 import { oneLine } from '../output.ts'
 

@@ -1,3 +1,5 @@
+/** `backup list`: lists the points that can be restored. */
+
 import type { Command } from 'commander'
 import type { PointSummary } from '../../../archive/index.ts'
 import { formatAgo, isoTime } from '../../../base/index.ts'

@@ -1,4 +1,7 @@
-/** The options that name an archive and a point in it, and the reader that they lead to. */
+/**
+ * The options that name an archive and a point in it, and the code that opens a reader for that
+ * archive.
+ */
 import { pathToFileURL } from 'node:url'
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'

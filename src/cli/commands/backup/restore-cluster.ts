@@ -1,4 +1,4 @@
-/** `backup restore` for the nodes of a new cluster: what it asks for, and what it tells the user. */
+/** `backup restore` for the nodes of a new cluster: its options and its output. */
 import { resolve } from 'node:path'
 import { ArchiveError } from '../../../archive/index.ts'
 import type { NewBroker, RestoreReport, RestoreTarget } from '../../../backup/restore/index.ts'

@@ -1,4 +1,6 @@
-/** `backup restore --skip-damaged`: what both kinds of restore tell the user about it. */
+/**
+ * The output of `backup restore --skip-damaged`, for both a cluster restore and a topic restore.
+ */
 import { Option } from 'commander'
 import type { OnProgress } from '../../../archive/index.ts'
 import type { MissingRange } from '../../../backup/index.ts'

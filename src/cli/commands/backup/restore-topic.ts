@@ -1,4 +1,7 @@
-/** `backup restore --topic`, `--log` and `--queue`: what it tells the user. */
+/**
+ * `backup restore --topic`, `--log` and `--queue`: runs the restore, and prints its plan and
+ * result.
+ */
 import { ArchiveError, completeUntilMsOf } from '../../../archive/index.ts'
 import { restoreTopics, TopicRestoreError } from '../../../backup/topic/index.ts'
 import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'

@@ -1,3 +1,5 @@
+/** `backup restore`: restores a node's directories, or topics, logs and queues, from the backup. */
+
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import type { NewBroker } from '../../../backup/restore/index.ts'

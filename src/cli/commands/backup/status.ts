@@ -1,3 +1,5 @@
+/** `backup status`: shows the backup's age, and what the loss of all disks would destroy now. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'

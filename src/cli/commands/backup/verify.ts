@@ -1,3 +1,5 @@
+/** `backup verify`: reads the archive, and checks every object. */
+
 import type { Command } from 'commander'
 import { describeGap } from '../../../archive/index.ts'
 import type { Problem, Verdict } from '../../../archive/index.ts'

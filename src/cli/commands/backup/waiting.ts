@@ -1,4 +1,7 @@
-/** `--wait`: how the commands that read for a long time sit out an outage of the store. */
+/**
+ * The option `--wait`, with which long-running backup commands wait out an outage of the object
+ * store.
+ */
 import { Option } from 'commander'
 import { ReadRetries, WAIT_MS_DEFAULT } from '../../../archive/index.ts'
 import { durationArgument, note } from '../../command-kit.ts'

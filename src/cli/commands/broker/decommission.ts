@@ -1,3 +1,5 @@
+/** `broker decommission`: cordons a broker, moves its replicas away, and unregisters it. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'

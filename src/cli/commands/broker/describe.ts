@@ -1,3 +1,5 @@
+/** `broker describe`: shows brokers with their log dirs, replicas, sizes and free space. */
+
 import type { Command } from 'commander'
 import { InvalidArgumentError } from 'commander'
 import { formatSize } from '../../../base/index.ts'

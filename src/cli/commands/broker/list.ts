@@ -1,3 +1,5 @@
+/** `broker list`: lists the registered brokers, including fenced brokers. */
+
 import type { Command } from 'commander'
 import { describeLogDirs, isBrokerCordoned, listBrokers } from '../../../client/admin/index.ts'
 import type { Broker } from '../../../client/admin/index.ts'

@@ -1,3 +1,5 @@
+/** `broker unregister`: removes the registration of a broker that will not come back. */
+
 import type { Command } from 'commander'
 import { counted, partitionName, someOf } from '../../../base/index.ts'
 import { brokersWith, listBrokers, unregisterBroker } from '../../../client/admin/index.ts'

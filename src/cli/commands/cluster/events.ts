@@ -1,3 +1,5 @@
+/** `cluster events`: shows the events that the nodes have recorded since they started. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { parseHttpAddresses, readEvents } from '../../../client/http/index.ts'

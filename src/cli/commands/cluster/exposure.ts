@@ -1,3 +1,5 @@
+/** `cluster exposure`: counts the committed records that are on no disk or on too few disks. */
+
 import type { Command } from 'commander'
 import { partitionName, someOf } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'

@@ -1,3 +1,5 @@
+/** `cluster grow`: brings the quorum and all topics to three replicas. */
+
 import type { Command } from 'commander'
 import { formatSize, partitionName, someOf } from '../../../base/index.ts'
 import { checkClusterRights, checkTopicRights, targetText } from '../../../client/admin/index.ts'

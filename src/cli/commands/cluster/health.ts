@@ -1,3 +1,5 @@
+/** `cluster health`: checks the cluster's health, and reports it in the exit code. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { someOf, stalledCommitsText } from '../../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `cluster info`: shows the cluster id, the nodes, the features and the state of partitions. */
+
 import type { Command } from 'commander'
 import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
 import type { Broker, ClusterView, Health } from '../../../client/admin/index.ts'

@@ -1,7 +1,7 @@
 /**
- * Gives `--offset` its meaning in a queue: where to begin in a partition that has no offset yet.
- * A member cannot choose that, and by default the cluster begins at the end. So the start offsets
- * are set before the first member joins.
+ * Implements `consume --offset` for a share group: the option says where to begin in a partition
+ * that has no start offset yet. A member cannot choose its start offset, and by default the cluster
+ * begins at the end. So the start offsets are set before the first member joins.
  */
 import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'

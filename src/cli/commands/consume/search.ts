@@ -1,4 +1,4 @@
-/** `consume` with a filter: its flags, and the reading that prints only what matches. */
+/** `consume` with a filter: the filter's flags, and the loop that prints only matching records. */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { isoTime, partitionName } from '../../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `explain durability`: says which failures a topic's acknowledged records survive, and why. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { listBrokers } from '../../../client/admin/index.ts'

@@ -1,3 +1,5 @@
+/** `group delete-offsets`: deletes a group's offsets in topics that no member reads. */
+
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
 import {

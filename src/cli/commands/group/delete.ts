@@ -1,3 +1,5 @@
+/** `group delete`: deletes groups that have no members, and their offsets. */
+
 import type { Command } from 'commander'
 import { byTopic, someOf } from '../../../base/index.ts'
 import { deleteGroup, describeGroup, groupOffsets } from '../../../client/admin/index.ts'

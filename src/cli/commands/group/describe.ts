@@ -1,3 +1,5 @@
+/** `group describe`: shows the state, members, offsets and lag of groups, and why they lag. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { outOfRangeText, totalLag, unknownLags } from '../../../client/admin/index.ts'

@@ -1,3 +1,7 @@
+/**
+ * `group import-offsets`: sets the offsets of groups from a CSV file of `kafka-consumer-groups`.
+ */
+
 import type { Command } from 'commander'
 import { partitionName, present } from '../../../base/index.ts'
 import { findGroup } from '../../../client/admin/index.ts'

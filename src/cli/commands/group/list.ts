@@ -1,3 +1,5 @@
+/** `group list`: lists the groups of all brokers, with their lag. */
+
 import type { Command } from 'commander'
 import { lagOfGroups, listGroups, totalLag, unknownLags } from '../../../client/admin/index.ts'
 import type { GroupLag, GroupSummary } from '../../../client/admin/index.ts'

@@ -1,4 +1,7 @@
-/** The tables of `group describe` about members: what each has, and who waits for whom. */
+/**
+ * The member tables of `group describe`: the partitions of each member, and which member waits for
+ * another member to give up a partition.
+ */
 import { byTopic } from '../../../base/index.ts'
 import type {
   GroupDescription,

@@ -1,3 +1,5 @@
+/** `group reset-offsets`: previews a move of a group's offsets, and makes it with `--execute`. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { findGroup } from '../../../client/admin/index.ts'

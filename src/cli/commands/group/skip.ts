@@ -1,3 +1,5 @@
+/** `group skip`: moves a group that has no members past the next record of one partition. */
+
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { isoTime, partitionName } from '../../../base/index.ts'

@@ -1,4 +1,7 @@
-/** A cluster may create any topic that a producer names, also a misspelt one. So `produce` says when that has happened. */
+/**
+ * Tells the user when `produce` has caused a topic to be created. A cluster may automatically
+ * create any topic that a producer names, even a misspelt topic.
+ */
 import { nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'

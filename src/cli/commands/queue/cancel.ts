@@ -1,3 +1,5 @@
+/** `queue cancel`: cancels waiting or delayed jobs. */
+
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
 import { QueueError } from '../../../queue/index.ts'

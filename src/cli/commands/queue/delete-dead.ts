@@ -1,3 +1,5 @@
+/** `queue delete-dead`: deletes dead letters. */
+
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'

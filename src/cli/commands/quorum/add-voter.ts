@@ -1,3 +1,5 @@
+/** `quorum add-voter`: makes a controller a voter of the quorum. */
+
 import type { Command } from 'commander'
 import { InvalidArgumentError } from 'commander'
 import { addVoter, describeQuorum, findVoter } from '../../../client/admin/index.ts'

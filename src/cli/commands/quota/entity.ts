@@ -1,4 +1,4 @@
-/** The options that say whose quotas are meant. */
+/** The options of `highwater quota` that select the entity whose quotas are listed or changed. */
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { quotaEntity } from '../../../client/quotas/index.ts'

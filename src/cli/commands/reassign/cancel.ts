@@ -1,3 +1,5 @@
+/** `reassign cancel`: cancels replica moves that are in progress. */
+
 import type { Command } from 'commander'
 import { counted, formatSize, partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'

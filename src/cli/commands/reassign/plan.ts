@@ -1,3 +1,5 @@
+/** `reassign plan`: proposes replica moves that load the brokers evenly. It changes nothing. */
+
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'

@@ -1,4 +1,6 @@
-/** The checks that the cluster would make if `reassign start` ran. */
+/**
+ * For a dry run of `reassign start`: makes the checks that the cluster would make in a real run.
+ */
 import { partitionName, someOf } from '../../../base/index.ts'
 import { isBrokerCordoned, listBrokers, logDirsOf } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'

@@ -1,3 +1,5 @@
+/** `reassign start`: starts the replica moves of a plan. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'

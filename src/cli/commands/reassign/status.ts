@@ -1,3 +1,5 @@
+/** `reassign status`: shows the replicas that are moving, and their progress. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `reassign throttle`: changes the rate at which moving replicas are copied. */
+
 import type { Command } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'
 import {

@@ -1,3 +1,5 @@
+/** `schema check`: says whether schemas could be registered, and changes nothing. */
+
 import type { Command } from 'commander'
 import { slices } from '../../../base/index.ts'
 import { checkSchema, liveVersions, RegistryError } from '../../../client/registry/index.ts'

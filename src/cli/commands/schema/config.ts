@@ -1,3 +1,5 @@
+/** `schema config`: shows or sets the compatibility level. */
+
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { LEVELS } from '../../../client/registry/index.ts'

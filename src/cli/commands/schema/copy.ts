@@ -1,3 +1,5 @@
+/** `schema copy`: copies subjects to another registry, with their ids, versions and GUIDs. */
+
 import type { Command } from 'commander'
 import { counted, someOf } from '../../../base/index.ts'
 import { copySubjects, planCopy, RegistryError } from '../../../client/registry/index.ts'

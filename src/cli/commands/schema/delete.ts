@@ -1,3 +1,5 @@
+/** `schema delete`: deletes one version or all versions of a subject. */
+
 import type { Command } from 'commander'
 import { counted, someOf } from '../../../base/index.ts'
 import { orAbsent, RegistryError } from '../../../client/registry/index.ts'

@@ -1,3 +1,5 @@
+/** `schema list`: lists the subjects, or the versions of one subject. */
+
 import type { Command } from 'commander'
 import { listSubjects, readSubject } from '../../../client/registry/index.ts'
 import type { SchemaRegistry, SubjectSummary, Version } from '../../../client/registry/index.ts'

@@ -1,3 +1,5 @@
+/** `schema register`: adds a schema as the next version of a subject. */
+
 import type { Command } from 'commander'
 import {
   orAbsent,

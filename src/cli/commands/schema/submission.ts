@@ -128,7 +128,7 @@ async function referenceTo(
   name: string,
   known: number | null,
 ): Promise<Reference | null> {
-  // A user with rights on some topics may not see whether such a subject exists.
+  // A user with permissions on some topics may not see whether such a subject exists.
   const version = known ?? (await orAbsent(registry.version(name, 'latest'), [403, 404]))?.version
   return version === undefined ? null : { name, subject: name, version }
 }

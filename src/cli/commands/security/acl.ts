@@ -1,3 +1,5 @@
+/** `highwater acl`: lists, creates and deletes ACLs. */
+
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { sortedByText } from '../../../base/index.ts'
@@ -169,7 +171,7 @@ async function remove(client: ClusterClient, options: AclOptions): Promise<void>
   const { principal, ifExists, format } = options
   const named = principal === undefined ? aclsOfFlags(options) : []
   const wanted = principal === undefined ? named : [{ principal: principalOf(principal) }]
-  // Whoever takes a right away must learn that it is still there.
+  // A user who revokes a permission must learn if the permission is still in effect.
   const checkFound = (count: number): void => {
     if (count > 0 || ifExists) return
     const detail = "none matches exactly; compare --host and --prefixed with 'highwater acl list'"

@@ -1,3 +1,5 @@
+/** `highwater secure`: creates the files of a secured cluster, and adds or renews certificates. */
+
 import { randomBytes } from 'node:crypto'
 import { join, resolve } from 'node:path'
 import { Option } from 'commander'

@@ -1,3 +1,5 @@
+/** `highwater user`: lists, creates, changes and deletes SCRAM users. */
+
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { KafkaError } from '../../../client/index.ts'

@@ -1,3 +1,5 @@
+/** `store list`: lists a store's tables, or the rows of one table in key order. */
+
 import type { Command } from 'commander'
 import { formatSize, isoTime } from '../../../base/index.ts'
 import { keyText, startOf } from '../../../store/description/index.ts'

@@ -1,4 +1,4 @@
-/** Prints how full a store is, its tables, and what waits in it. */
+/** Prints a store's summary: how full the store is, its tables, and its waiting messages. */
 import { counted, formatSize, isoTime } from '../../../base/index.ts'
 import type { StoreSummary } from '../../../store/description/index.ts'
 import { printTable, printText } from '../../command-kit.ts'

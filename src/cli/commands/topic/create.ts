@@ -1,3 +1,5 @@
+/** `topic create`: creates topics. */
+
 import type { Command } from 'commander'
 import { createTopics } from '../../../client/admin/index.ts'
 import type { CreatedTopic } from '../../../client/admin/index.ts'

@@ -1,3 +1,5 @@
+/** `topic delete`: deletes topics with all their records. */
+
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
 import {

@@ -1,3 +1,5 @@
+/** `topic describe`: shows the partitions, leaders, replicas, offsets and settings of topics. */
+
 import type { Command } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'
 import {

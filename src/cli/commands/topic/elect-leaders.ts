@@ -1,3 +1,5 @@
+/** `topic elect-leaders`: triggers preferred or unclean leader elections. */
+
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'

@@ -1,3 +1,5 @@
+/** `topic list`: lists topics and their sizes. */
+
 import type { Command } from 'commander'
 import { formatSize } from '../../../base/index.ts'
 import { topicSizes } from '../../../client/admin/index.ts'
@@ -48,7 +50,7 @@ async function list(client: ClusterClient, options: ListOptions): Promise<void> 
     .sort((a, b) => (a.name < b.name ? -1 : 1))
   if (options.format === 'json') printJson({ topics: rows })
   else await printTable(sizes === null ? COLUMNS : [...COLUMNS, ...SIZE_COLUMNS], rows)
-  // A missing right is refused by every broker, so one reason of each kind is enough.
+  // Every broker reports the same missing permission, so one reason of each kind is enough.
   for (const [first] of Map.groupBy(problems, (it) => ('code' in it ? it.code : it.name)).values())
     note(oneLine(`sizes are unknown: ${first?.message}`))
 }

@@ -1,3 +1,7 @@
+/**
+ * `topic trim`: previews the deletion of a topic's oldest records, and deletes with `--execute`.
+ */
+
 import type { Command } from 'commander'
 import {
   deletesRecords,

@@ -1,3 +1,5 @@
+/** `txn abort`: aborts a running transaction by its id, or a hanging one by its start offset. */
+
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
