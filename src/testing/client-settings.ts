@@ -1,4 +1,6 @@
-/** Writes how to reach a cluster in the words of each client. Pure. */
+/**
+ * Builds the settings for connecting to a test cluster, in the format of each client library. Pure.
+ */
 import { TEST_CLOCK, TEST_CLUSTER } from '../client/options/index.ts'
 import type { WithTestCluster } from '../client/options/index.ts'
 import type { StoreSeams } from '../replicated/index.ts'

@@ -1,4 +1,7 @@
-/** The server loads with the first cluster, so that a test file that starts none does not pay for it. */
+/**
+ * The entry points of `highwater/testing`. They load the server only when the first cluster starts,
+ * so that a test file that starts no cluster does not pay for loading it.
+ */
 import { resolve } from 'node:path'
 import type { ClusterOptions, TestCluster } from './api/cluster.ts'
 import type { Simulation, SimulationOptions, SimulationResult } from './api/simulation.ts'

@@ -1,4 +1,7 @@
-/** Runs tests on somebody's Kafka. It changes only the topics and groups that it can prove to be the test's. */
+/**
+ * The backend that runs tests against an existing Kafka cluster. It changes only the topics and
+ * groups that provably belong to the test.
+ */
 import type { Uuid } from '../base/index.ts'
 import { findGroup, groupOffsets, listGroups } from '../client/admin/index.ts'
 import { formatAddress, KafkaError, parseBootstrap } from '../client/index.ts'

@@ -1,4 +1,4 @@
-/** The body of `startCluster`. */
+/** Implements `startCluster`. */
 import type { ClusterOptions, TestCluster } from './api/cluster.ts'
 import { ClusterHandle } from './cluster-handle.ts'
 import { ExistingKafka } from './existing-kafka.ts'

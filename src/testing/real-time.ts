@@ -1,4 +1,7 @@
-/** The real clock, whatever fake timers a test installs, before or after the import. */
+/**
+ * Gives access to the real clock, even if a test installs fake timers before or after importing
+ * this file.
+ */
 import { performance } from 'node:perf_hooks'
 import { PassThrough } from 'node:stream'
 import type { Clock } from '../io/index.ts'

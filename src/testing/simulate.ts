@@ -1,4 +1,4 @@
-/** The body of `simulate`. */
+/** Implements `simulate`. */
 import { sleep } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
 import type {

@@ -1,4 +1,7 @@
-/** The rules that `answer()` sets up. The oldest matching rule takes a request. */
+/**
+ * The rules with which `answer()` overrides a broker's responses. The oldest matching rule handles
+ * a request.
+ */
 import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Answer, AnswerFilter, Fault } from '../api/faults.ts'

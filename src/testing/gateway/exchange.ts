@@ -1,4 +1,7 @@
-/** One request and its response: records them, and applies `answer()` and skipped time. */
+/**
+ * Handles one client request and its response: records both, applies the rules of `answer()`, and
+ * accounts for skipped time.
+ */
 import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import {
   decodeRequest,

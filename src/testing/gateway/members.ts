@@ -1,10 +1,11 @@
 /**
- * Follows the members of groups by their requests.
+ * Tracks the members of groups by watching their requests, and keeps their sessions alive while
+ * time is skipped.
  *
- * A real client cannot keep up while the cluster fast-forwards, and its session would expire. So
- * the library keeps connected members alive during that time. For a classic member it sends the
- * heartbeats. For the others it must not: the coordinator would hand it assignments and epochs that
- * the client never sees. It asks the coordinator directly to renew their sessions.
+ * A real client cannot keep up while the cluster fast-forwards, and its session would expire. For a
+ * member of a classic group, the gateway sends the heartbeats. For members of other groups the
+ * gateway must not do that, because the coordinator would respond with assignments and epochs that
+ * the client never sees. So the gateway asks the coordinator directly to renew those sessions.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

@@ -1,4 +1,4 @@
-/** The requests that clients have sent. */
+/** Records the requests that clients have sent, for `requests()`. */
 import type { Uuid } from '../../base/index.ts'
 import { apis } from '../../protocol/index.ts'
 import type { ClientRequest, RequestFilter } from '../api/observing.ts'

@@ -1,9 +1,10 @@
 /**
- * Leads the consumers that stay connected through `reset()` to the start of the new topics.
+ * Moves the consumers that stay connected through `reset()` to the start of the recreated topics.
  *
- * Such a consumer remembers a position, a topic id and a leader epoch that are gone. A broker's own
- * answers to those make some clients skip records, and end the stream of others. So the gateway
- * gives answers that each client recovers from. Without such clients it changes nothing.
+ * Such a consumer remembers a position, a topic id and a leader epoch that no longer exist. A
+ * broker's normal responses to those stale values make some clients skip records, and make other
+ * clients stop consuming. So the gateway substitutes responses from which every client recovers. If
+ * no consumer stayed connected, the gateway changes no response.
  */
 import { partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

@@ -1,6 +1,6 @@
 /**
- * The gateway ends the clients' TLS, because it must read their requests. Only a cluster with the
- * option `tls` loads this file.
+ * Terminates the clients' TLS in the gateway, because the gateway must read their requests. Only a
+ * cluster with the option `tls` loads this file.
  */
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'

@@ -1,4 +1,4 @@
-/** The faults of a node's simulated disk, and a way to copy its files to the real one. */
+/** Injects faults into a node's simulated disk, and copies that disk's files to the real disk. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Volume } from '../../world/index.ts'

@@ -1,4 +1,7 @@
-/** The nodes of a local cluster: finds them, stops and starts them, and waits for the others to react. */
+/**
+ * The nodes of a local cluster: finds, stops and starts a node, and waits until the other nodes
+ * have reacted.
+ */
 import { partitionName } from '../../base/index.ts'
 import { formatAddress } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'

@@ -1,6 +1,7 @@
 /**
- * The one real port of a cluster's schema registry. Like a load balancer, it passes each request to
- * a broker that runs, and to another one if the test takes that broker away meanwhile.
+ * The single real port of a test cluster's schema registry. Like a load balancer, the port passes
+ * each request to a running broker, and to another broker if the test takes the first broker down
+ * meanwhile.
  */
 import { formatAddress } from '../../client/index.ts'
 import { servePlainHttp, within } from '../../io/index.ts'

@@ -1,7 +1,7 @@
 /**
- * `reset()`. The clients' requests wait while the topics are replaced, so that none of them finds a
- * topic missing, or creates it. A group whose consumers are still connected keeps its members. Its
- * offsets go with the topics.
+ * Implements `reset()`. The clients' requests wait while the topics are replaced, so that no client
+ * finds a topic missing or creates it. A group whose consumers are still connected keeps its
+ * members, but its offsets are deleted with the topics.
  */
 import { partitionName } from '../../base/index.ts'
 import { findGroup, listGroups } from '../../client/admin/index.ts'

@@ -1,6 +1,7 @@
 /**
- * `time.skip`. Simulating every heartbeat of eight days would take too long. So the cluster runs
- * through the first seconds, in which sessions and locks expire, and its clocks jump over the rest.
+ * Implements `time.skip`. Simulating every heartbeat of a long skip, such as eight days, would take
+ * too long. So the cluster runs through the first seconds, in which sessions and locks expire, and
+ * its clocks jump over the rest.
  */
 import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import type { Duration } from '../api/cluster.ts'

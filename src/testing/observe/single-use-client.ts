@@ -6,7 +6,10 @@ import type { ClientSecurity } from '../../rpc/index.ts'
 import { CLIENT_ID } from '../backend.ts'
 import { closedError } from '../errors.ts'
 
-/** Cannot connect again after `close()`. Otherwise a `seed` that has timed out would write later. */
+/**
+ * A client that cannot connect again after `close()`. Otherwise a `seed` that has timed out would
+ * write later.
+ */
 export class SingleUseClient extends ClusterClient {
   /** A test pauses brokers, and its own calls must not wait for them. */
   protected override readonly checksClusterId = false

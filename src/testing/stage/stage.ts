@@ -1,4 +1,7 @@
-/** What the parts of a local cluster share: the simulated world, its time, the faults and the story. */
+/**
+ * The state that the parts of a local cluster share: the simulated world, its time, the faults, and
+ * the event history for error messages (`story.ts`).
+ */
 import { retryDelayMs } from '../../base/index.ts'
 import { formatAddress } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
