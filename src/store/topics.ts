@@ -2,9 +2,6 @@
 import type { InboxRecord } from './contracts.ts'
 import type { Headers } from './headers.ts'
 
-/** About what the objects of a decoded record, or of a header, take in the heap. */
-export const RECORD_BYTES = 256
-
 export interface TopicLayout {
   readonly id: string
   /** By partition. `leaderId` is -1 where there is none now. */
@@ -24,26 +21,14 @@ export interface FetchedRecord extends Omit<InboxRecord, 'topic' | 'partition' |
   readonly headers: Headers
 }
 
-/** About what a decoded record takes in memory. */
-export function recordBytes({ key, value, headers }: Omit<FetchedRecord, 'epoch'>): number {
-  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += RECORD_BYTES + (header.value?.length ?? 0)
-  return bytes
-}
-
-/** With bytes of its own. */
-export function copyOfRecord(record: FetchedRecord): FetchedRecord {
-  const { offset, epoch, timestampMs, key, value, headers } = record
-  const copies =
-    headers.length === 0 ? headers : headers.map((it) => ({ key: it.key, value: copyOf(it.value) }))
-  return { offset, epoch, timestampMs, key: copyOf(key), value: copyOf(value), headers: copies }
-}
-
-function copyOf(bytes: Buffer | null): Buffer | null {
-  if (bytes === null) return null
-  const copy = Buffer.allocUnsafe(bytes.length)
-  copy.set(bytes)
-  return copy
+/** Some records that are ready to be read. */
+export interface Slice {
+  readonly count: number
+  /** The memory that it takes besides its chunk. */
+  readonly sizeBytes: number
+  timestampAt(index: number): number
+  /** Each call gives new copies of the bytes. */
+  recordAt(index: number): FetchedRecord
 }
 
 /** The committed records that one fetch has given for one partition. They stay compressed until `decode`. */
@@ -55,10 +40,10 @@ export interface Chunk {
   /**
    * Gives the next records, of one batch and perhaps none. Throws RecordsError if that batch cannot be read.
    *
-   * @param bytesMax as {@link recordBytes} counts
+   * @param bytesMax for the slice's size
    * @param takesFirst gives the first record whatever its size
    */
-  decode(bytesMax: number, takesFirst: boolean): FetchedRecord[]
+  decode(bytesMax: number, takesFirst: boolean): Slice
 }
 
 /** What a fetch asks of one partition. */
@@ -78,8 +63,8 @@ export type Fetched =
       readonly chunk: Chunk | null
       /** It lies behind markers and aborted records too. */
       readonly next: Place
-      /** `next` has reached the last stable offset. */
-      readonly isAtEnd: boolean
+      /** The last stable offset: nothing from there on is committed yet. */
+      readonly stableEnd: number
       /** The size of the largest batch in the answer, even if that was cut off. 0 without any. */
       readonly batchBytes: number
     }

@@ -29,7 +29,7 @@ interface Implementation {
    * Decodes the usual, sound input into kept memory. Whatever it returns or throws,
    * {@link decompressStrictly} would too. Null leaves the input to that.
    */
-  tryKept(bytes: Buffer, limitBytes: number): Buffer | null
+  tryKept(bytes: Buffer, limitBytes: number, isStored: boolean): Buffer | null
   /**
    * True if the output is known to pass the limit. zlib's own calls find that out by allocating all
    * of it in small chunks, which malloc does not give back to the system.
@@ -111,7 +111,16 @@ export function decompressBriefly(codec: Codec, bytes: Buffer, limitBytes: numbe
   return decompressStrictly(codec, bytes, limitBytes)
 }
 
-/** The part of {@link decompressBriefly} that allocates nothing. Null if that does not suffice. */
-export function tryKept(codec: Codec, bytes: Buffer, limitBytes: number): Buffer | null {
-  return implementations[codec].tryKept(bytes, Math.min(limitBytes, KEPT_BYTES))
+/**
+ * The part of {@link decompressBriefly} that allocates nothing. Null if that does not suffice.
+ *
+ * @param isStored a broker has accepted the batch already, so this call need not judge it
+ */
+export function tryKept(
+  codec: Codec,
+  bytes: Buffer,
+  limitBytes: number,
+  isStored = false,
+): Buffer | null {
+  return implementations[codec].tryKept(bytes, Math.min(limitBytes, KEPT_BYTES), isStored)
 }

@@ -77,14 +77,14 @@ export function tryGzip(bytes: Buffer, limitBytes: number): Buffer | null {
 }
 
 /** Decodes a single frame into kept memory, or returns null. */
-export function tryZstd(bytes: Buffer, limitBytes: number): Buffer | null {
+export function tryZstd(bytes: Buffer, limitBytes: number, isStored = false): Buffer | null {
   const frames = zstdFrames(bytes)
   const [frame] = frames
   if (frame === undefined || frames.length > 1 || frame.windowBytes > WINDOW_BYTES_MAX) return null
   // libzstd makes fewer checks if it has room for all that a frame declares. `inflate` gives such
   // a frame less space, and only `inflate` may decide whether the frame is valid.
-  if (frame.declaredBytes > Math.min(DECLARED_RATIO_MAX * frame.bytes.length, limitBytes))
-    return null
+  const believedBytes = isStored ? Infinity : DECLARED_RATIO_MAX * frame.bytes.length
+  if (frame.declaredBytes > Math.min(believedBytes, limitBytes)) return null
   return keptZstd.inflate(frame.bytes, limitBytes)
 }
 

@@ -26,26 +26,24 @@ const ALL_OFFSETS = { first: -Infinity, end: Infinity }
  * check the CRC.
  *
  * @param limitBytes maximum size of the decompressed records
- * @param wanted the offsets to decode, and at most how many records. The other records are checked, but
- *   cost no objects.
+ * @param wanted the offsets to decode. The other records are checked, but cost no objects.
  * @throws RecordsError
  */
 export function readRecords(
   buffer: Buffer,
   header: BatchHeader = readBatchHeader(buffer, 0),
   limitBytes: number = READ_LIMIT_BYTES,
-  wanted: { first: number; end: number; countMax?: number } = ALL_OFFSETS,
+  wanted = ALL_OFFSETS,
 ): RecordView[] {
   const bytes = recordBytesOf(buffer, header, limitBytes)
   const { recordCount, baseOffset } = header
   const appendTime = isLogAppendTime(header) ? header.maxTimestamp : null
-  const { first, end, countMax = Infinity } = wanted
   const records: RecordView[] = []
   const cursor = new RecordCursor(bytes)
   for (let index = 0; index < recordCount; index++) {
     if (!cursor.next()) throw damaged(header, `in record ${index} ${cursor.problem}`)
     const offset = baseOffset + cursor.offsetDelta
-    if (offset < first || offset >= end || records.length >= countMax) continue
+    if (offset < wanted.first || offset >= wanted.end) continue
     records.push({
       offset,
       timestampMs: appendTime ?? header.baseTimestamp + cursor.timestampDelta,
@@ -114,7 +112,7 @@ function viewOf(bytes: Buffer, start: number, length: number): Buffer | null {
 }
 
 /** Decodes the headers of the current record. The cursor has already checked their lengths. */
-function readHeaders(bytes: Buffer, cursor: RecordCursor): readonly RecordHeader[] {
+export function readHeaders(bytes: Buffer, cursor: RecordCursor): readonly RecordHeader[] {
   if (cursor.headerCount === 0) return NO_HEADERS
   const headers: RecordHeader[] = []
   let position = cursor.headersStart

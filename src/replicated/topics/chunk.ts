@@ -5,14 +5,11 @@ import type { FetchedPartition } from '../../client/consumer/index.ts'
 import { checkError } from '../../client/index.ts'
 import {
   BATCH_HEADER_SIZE,
-  codecOf,
   offsetEndOf,
-  READ_LIMIT_BYTES,
   readBatchHeader,
-  readRecords,
+  RecordSlice,
 } from '../../records/index.ts'
-import { copyOfRecord, RECORD_BYTES, recordBytes } from '../../store/index.ts'
-import type { Chunk, Fetched, FetchedRecord, Place } from '../../store/index.ts'
+import type { Chunk, Fetched, Place, Slice } from '../../store/index.ts'
 
 /** Throws the partition's error. The batches before a damaged one come first, and the next fetch throws. */
 export function fetchedIn(fetched: FetchedPartition, from: Place): Fetched {
@@ -41,8 +38,7 @@ export function fetchedIn(fetched: FetchedPartition, from: Place): Fetched {
     bytes === null || positions.length === 0
       ? null
       : new BatchChunk(Buffer.from(bytes.subarray(0, end)), positions, from.offset)
-  const isAtEnd = next.offset >= fetched.lastStableOffset
-  return { kind: 'records', chunk, next, isAtEnd, batchBytes }
+  return { kind: 'records', chunk, next, stableEnd: fetched.lastStableOffset, batchBytes }
 }
 
 class BatchChunk implements Chunk {
@@ -68,28 +64,14 @@ class BatchChunk implements Chunk {
     return this.#index === this.#positions.length
   }
 
-  decode(bytesMax: number, takesFirst: boolean): FetchedRecord[] {
+  decode(bytesMax: number, takesFirst: boolean): Slice {
     const position = present(this.#positions[this.#index], 'A chunk is decoded once')
-    const header = readBatchHeader(this.#bytes, position)
-    const epoch = header.leaderEpoch
-    // At least one more than fit, so that the record after the last is known.
-    const countMax = Math.ceil(bytesMax / RECORD_BYTES) + 2
-    const wanted = { first: this.#offset, end: Infinity, countMax }
-    const all = readRecords(this.#bytes, header, READ_LIMIT_BYTES, wanted)
-    const records: FetchedRecord[] = []
-    let sizeBytes = 0
-    for (const record of all) {
-      sizeBytes += recordBytes(record)
-      if (sizeBytes > bytesMax && !(takesFirst && records.length === 0)) break
-      const { offset, timestampMs, key, value, headers } = record
-      records.push({ offset, epoch, timestampMs, key, value, headers })
-    }
-    const next = all[records.length]
-    this.nextTimestampMs = next?.timestampMs ?? null
-    if (next === undefined) this.#index += 1
-    else this.#offset = next.offset
-    // A few records must not keep their whole batch in memory, which may be a thousand times its stored size.
-    const isPart = records.length < header.recordCount && codecOf(header) !== 'uncompressed'
-    return isPart ? records.map(copyOfRecord) : records
+    const limits = { firstOffset: this.#offset, bytesMax, takesFirst }
+    const slice = new RecordSlice(this.#bytes, readBatchHeader(this.#bytes, position), limits)
+    const { following } = slice
+    this.nextTimestampMs = following?.timestampMs ?? null
+    if (following === null) this.#index += 1
+    else this.#offset = following.offset
+    return slice
   }
 }

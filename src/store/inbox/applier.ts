@@ -12,7 +12,6 @@ import { RETRY_MS } from '../loop.ts'
 import { splitTimer, timersTable } from '../outbox/format.ts'
 import { messageOf } from '../outbox/messages.ts'
 import type { SharedContext } from '../problems.ts'
-import { copyOfRecord, recordBytes } from '../topics.ts'
 import { inTraceOf } from '../tracing.ts'
 import type { OwnTransaction } from '../transaction.ts'
 import type { Cursor, Failure } from './cursor.ts'
@@ -25,13 +24,13 @@ import type { ReadRows } from './ordered-timers.ts'
 
 /**
  * A transaction takes nothing further once it has this many records and timers, or this many for each
- * position that it writes if that is more, or once it has written or read so many bytes.
+ * position that it writes if that is more, or once it has written or decoded so many bytes.
  */
 const TAKEN_MAX = {
   count: 4096,
-  aPosition: 16,
+  aPosition: 32,
   writtenBytes: 512 * 1024,
-  readBytes: 8 * 1024 * 1024,
+  decodedBytes: 16 * 1024 * 1024,
 }
 /** About what writing a position takes, besides the name of its table. */
 const POSITION_BYTES = 32
@@ -55,7 +54,6 @@ class Progress {
   hasRecords = false
   /** True while the program's function runs, and so after it has thrown. */
   isInProgram = false
-  readBytes = 0
   positionBytes = 0
 }
 
@@ -116,7 +114,7 @@ export class Applier {
     if (isOrdered) own.sender.onOrderedTimer = (outbox, key) => merge.timers.onSent(outbox, key)
     const hasRoom = (): boolean =>
       own.sizeBytes() + progress.positionBytes < TAKEN_MAX.writtenBytes &&
-      progress.readBytes < TAKEN_MAX.readBytes
+      merge.decodedBytes < TAKEN_MAX.decodedBytes
     /** Undefined if another instance, or a seek, has moved the position. */
     const addMove = (inbox: Inbox, cursor: Cursor): Move | undefined => {
       if (own.get(inbox.table, String(cursor.partition)) !== cursor.text) return undefined
@@ -140,7 +138,6 @@ export class Applier {
       progress.isInProgram = false
       if (step.kind === 'timer' || move === false) continue
       progress.hasRecords = true
-      progress.readBytes += recordBytes(step.record)
       move.count += 1
       merge.take(step)
     }
@@ -250,12 +247,11 @@ export class Applier {
   }
 }
 
-/** The function may change the record's bytes and then run again, so each run gets a copy. */
 function applyRecord(own: OwnTransaction, { inbox, cursor, index, record: fetched }: Head): void {
   const { apply, onFailure } = inbox.settings
   const { partition, stored, failure } = cursor
   const topic = inbox.context.name
-  const { offset, timestampMs, key, value, headers } = copyOfRecord(fetched)
+  const { offset, timestampMs, key, value, headers } = fetched
   const named = headersByName(headers)
   const record = { topic, partition, offset, timestampMs, key, value, headers: named }
   const origin = originOf(topic, partition, stored, fetched)

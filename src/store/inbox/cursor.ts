@@ -2,8 +2,8 @@
  * One partition of an inbox in one instance: its stored position, and what has been fetched beyond it.
  * The fetched records are numbered from 0, and are decoded when somebody asks for them.
  */
-import { recordBytes } from '../topics.ts'
-import type { Chunk, Fetched, FetchedRecord, Place } from '../topics.ts'
+import { present } from '../../base/index.ts'
+import type { Chunk, Fetched, FetchedRecord, Place, Slice } from '../topics.ts'
 import { parsePosition } from './format.ts'
 import type { Position } from './format.ts'
 
@@ -18,11 +18,16 @@ export interface Fetch {
   readonly startWallMs: number
 }
 
-export interface HeldChunk {
+interface HeldChunk {
   readonly chunk: Chunk
   readonly from: Place
-  readonly offsetEnd: number
+  /** The first fetch that has shown all its records as committed. */
   readonly fetch: Fetch
+}
+
+interface HeldSlice {
+  readonly slice: Slice
+  readonly held: HeldChunk
 }
 
 /** The last failure of a record or a timer. */
@@ -50,7 +55,7 @@ export class Cursor {
   failure: Failure | null = null
   /** The error of a batch that cannot be decoded, until it has been reported. */
   unreadable: { readonly error: unknown } | null = null
-  /** What its chunks take as they were fetched, and what its decoded records take. */
+  /** What its chunks take as they were fetched, and what its slices take. */
   fetchedBytes = 0
   decodedBytes = 0
   /** The fetcher's notes: the leader that is being asked, the pause, and how much to ask for. */
@@ -65,7 +70,17 @@ export class Cursor {
   readonly #chunks: HeldChunk[] = []
   /** How many of the chunks are wholly decoded. */
   #decodedCount = 0
-  readonly #records: FetchedRecord[] = []
+  /** None is empty. */
+  readonly #slices: HeldSlice[] = []
+  /** How many records of the first slice are stored, and how many of all slices are not. */
+  #storedCount = 0
+  #recordCount = 0
+  /** The slice that was used last, its place among the slices, and the number of its first record. */
+  #used: HeldSlice | undefined
+  #sliceIndex = 0
+  #sliceStart = 0
+  /** A last stable offset, and the fetch that has first shown it. It stays until the cursor has passed it. */
+  #known: { readonly stableEnd: number; readonly fetch: Fetch } | null = null
 
   constructor(partition: number, text: string, nowMs: number) {
     this.partition = partition
@@ -89,16 +104,18 @@ export class Cursor {
     return this.hasRecords || next.offset !== stored.offset || next.epoch !== stored.epoch
   }
 
-  add({ chunk, next, isAtEnd }: Extract<Fetched, { kind: 'records' }>, fetch: Fetch): void {
+  add({ chunk, next, stableEnd }: Extract<Fetched, { kind: 'records' }>, fetch: Fetch): void {
     const hasMoved = next.offset > this.next.offset
+    if (this.#known === null || next.offset > this.#known.stableEnd)
+      this.#known = { stableEnd, fetch }
     if (chunk !== null) {
-      this.#chunks.push({ chunk, from: this.next, offsetEnd: next.offset, fetch })
+      this.#chunks.push({ chunk, from: this.next, fetch: this.#known.fetch })
       this.fetchedBytes += CHUNK_BYTES + chunk.sizeBytes
     }
     if (hasMoved) this.next = next
     // A fetch that has waited for records may end after one that began later.
     if (hasMoved || fetch.startTick > (this.atEnd?.startTick ?? -1))
-      this.atEnd = isAtEnd ? fetch : null
+      this.atEnd = next.offset >= stableEnd ? fetch : null
   }
 
   /**
@@ -107,62 +124,91 @@ export class Cursor {
    * @param bytesMax how much it may decode to find out
    */
   timestampAt(index: number, bytesMax: number): number | null {
-    while (index >= this.#records.length) {
+    while (index >= this.#recordCount) {
       const chunk = this.#chunks[this.#decodedCount]?.chunk
       if (chunk === undefined) return null
       if (chunk.nextTimestampMs !== null) return chunk.nextTimestampMs
       this.#decode(bytesMax, false)
     }
-    return (this.#records[index] as FetchedRecord).timestampMs
+    return this.#sliceOf(index).slice.timestampAt(index - this.#sliceStart)
   }
 
-  /** Call it only if {@link timestampAt} has found that record. */
+  /** A new copy of a record that {@link timestampAt} has found. */
   recordAt(index: number, bytesMax: number): FetchedRecord {
-    if (index >= this.#records.length) this.#decode(bytesMax, true)
-    return this.#records[index] as FetchedRecord
+    if (index >= this.#recordCount) this.#decode(bytesMax, true)
+    return this.#sliceOf(index).slice.recordAt(index - this.#sliceStart)
   }
 
-  chunkOf({ offset }: FetchedRecord): HeldChunk {
-    return this.#chunks.find(({ offsetEnd }) => offset < offsetEnd) as HeldChunk
+  /** The fetch by whose end this record, which {@link recordAt} has given, was committed. */
+  fetchOf(index: number): Fetch {
+    return this.#sliceOf(index).held.fetch
   }
 
   /** The place after so many of its records. */
   placeAfter(count: number): Place {
-    if (count === this.#records.length && this.#decodedCount === this.#chunks.length)
-      return this.next
-    const last = this.#records[count - 1]
-    return last === undefined ? this.stored : { offset: last.offset + 1, epoch: last.epoch }
+    if (count === this.#recordCount && this.#decodedCount === this.#chunks.length) return this.next
+    return this.#placeAfterRecords(count)
   }
 
   /** Call it when so many records are stored, with this position. */
   advance(count: number, text: string): void {
-    for (const record of this.#records.splice(0, count)) this.decodedBytes -= recordBytes(record)
     this.text = text
     this.stored = parsePosition(text)
     if (count > 0) this.failure = null
+    this.#recordCount -= count
+    this.#storedCount += count
+    let doneCount = 0
+    for (const { slice } of this.#slices) {
+      if (slice.count > this.#storedCount) break
+      this.#storedCount -= slice.count
+      this.decodedBytes -= slice.sizeBytes
+      doneCount += 1
+    }
+    this.#slices.splice(0, doneCount)
+    this.#used = undefined
+    this.#sliceIndex = 0
+    this.#sliceStart = -this.#storedCount
     this.#dropStoredChunks()
   }
 
+  #placeAfterRecords(count: number): Place {
+    if (count === 0) return this.stored
+    const { offset, epoch } = this.recordAt(count - 1, 0)
+    return { offset: offset + 1, epoch }
+  }
+
+  /** Records are read in their order, so the search begins at the last slice. */
+  #sliceOf(index: number): HeldSlice {
+    for (;;) {
+      const used = (this.#used ??= present(this.#slices[this.#sliceIndex], 'The record is decoded'))
+      if (index < this.#sliceStart) {
+        this.#sliceIndex = 0
+        this.#sliceStart = -this.#storedCount
+      } else if (index >= this.#sliceStart + used.slice.count) {
+        this.#sliceIndex += 1
+        this.#sliceStart += used.slice.count
+      } else return used
+      this.#used = undefined
+    }
+  }
+
   #decode(bytesMax: number, takesFirst: boolean): void {
-    const { chunk, from } = this.#chunks[this.#decodedCount] as HeldChunk
+    const held = this.#chunks[this.#decodedCount] as HeldChunk
     try {
-      for (const record of chunk.decode(bytesMax, takesFirst)) {
-        this.#records.push(record)
-        this.decodedBytes += recordBytes(record)
+      const slice = held.chunk.decode(bytesMax, takesFirst)
+      if (held.chunk.isDecoded) this.#decodedCount += 1
+      if (slice.count > 0) {
+        this.#slices.push({ slice, held })
+        this.#recordCount += slice.count
+        this.decodedBytes += slice.sizeBytes
       }
-      if (chunk.isDecoded) this.#decodedCount += 1
     } catch (error) {
       if (!(error instanceof Error) || error.name !== 'RecordsError') throw error
       // The records before that batch still count. The rest is fetched again.
-      for (const it of this.#chunks.splice(this.#decodedCount + 1))
+      for (const it of this.#chunks.splice(++this.#decodedCount))
         this.fetchedBytes -= CHUNK_BYTES + it.chunk.sizeBytes
-      this.#decodedCount += 1
-      const last = this.#records.at(-1)
-      const place =
-        last === undefined ? this.stored : { offset: last.offset + 1, epoch: last.epoch }
-      this.next = place.offset > from.offset ? place : from
-      const held = this.#chunks.pop() as HeldChunk
-      this.#chunks.push({ ...held, offsetEnd: this.next.offset })
+      const place = this.#placeAfterRecords(this.#recordCount)
+      this.next = place.offset > held.from.offset ? place : held.from
       this.atEnd = null
       this.unreadable = { error }
     }
@@ -170,12 +216,9 @@ export class Cursor {
   }
 
   #dropStoredChunks(): void {
-    const firstOffset = this.#records[0]?.offset ?? Infinity
-    for (; this.#decodedCount > 0; this.#decodedCount--) {
-      const { chunk, offsetEnd } = this.#chunks[0] as HeldChunk
-      if (firstOffset < offsetEnd) return
-      this.#chunks.shift()
-      this.fetchedBytes -= CHUNK_BYTES + chunk.sizeBytes
+    while (this.#decodedCount > 0 && this.#chunks[0] !== this.#slices[0]?.held) {
+      this.fetchedBytes -= CHUNK_BYTES + (this.#chunks.shift() as HeldChunk).chunk.sizeBytes
+      this.#decodedCount -= 1
     }
   }
 }

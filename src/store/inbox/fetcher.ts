@@ -44,6 +44,7 @@ export interface FetcherContext {
   /** Of the group. */
   readonly name: string
   readonly inboxes: readonly Inbox[]
+  readonly isOrdered: boolean
   readonly topics: () => Promise<Topics>
   readonly clock: Clock
   readonly timerClock: TimerClock
@@ -76,9 +77,13 @@ export class Fetcher {
     let nextMs = pausedUntilMs
     for (const [leaderId, { behind, atEnd, mustConfirm, leavesSomeOut }] of byLeader) {
       const watchAtMs = this.#watchAtMs.get(leaderId) ?? 0
-      if (behind.length > 0 || mustConfirm)
-        void this.#read(leaderId, [...firstOf(behind), ...atEnd])
-      else if (watchAtMs > nowMs) nextMs = Math.min(nextMs, watchAtMs)
+      if (behind.length > 0 || mustConfirm) {
+        // Each partition in a request costs the broker time, and these do not hold up anything yet.
+        const others = mustConfirm ? atEnd : atEnd.filter((it) => !it.cursor.hasRecords)
+        void this.#read(leaderId, [...firstOf(behind), ...others])
+      } else if (leavesSomeOut && this.#context.isOrdered) {
+        // The order has records to apply, or a partition that holds it up. A read follows when that ends.
+      } else if (watchAtMs > nowMs) nextMs = Math.min(nextMs, watchAtMs)
       else if (atEnd.length > 0)
         void this.#watch(leaderId, atEnd, leavesSomeOut ? WATCH_MS.some : WATCH_MS.all)
     }
@@ -137,7 +142,8 @@ export class Fetcher {
     const isEmpty = asks.every(({ cursor, from }) => cursor.next === from)
     for (const [index, { cursor, from, bytesMax }] of asks.entries()) {
       const answer = answers[index]
-      const isWithheld = answer?.kind === 'records' && !answer.isAtEnd && cursor.next === from
+      const isWithheld =
+        answer?.kind === 'records' && cursor.next === from && from.offset < answer.stableEnd
       if (answer === undefined || (isWithheld && isEmpty))
         cursor.fetchAtMs = Math.max(cursor.fetchAtMs, startMs + EMPTY_FETCH_MS)
       else if (isWithheld && answer.batchBytes === 0)
@@ -177,7 +183,7 @@ export class Fetcher {
         // The next batch is likely to be of about this size.
         cursor.batchBytes = Math.ceil(1.125 * answer.batchBytes)
         const hasRunDry = !cursor.hasRecords && cursor.stored.offset > cursor.firstOffset
-        if (hasRunDry && !answer.isAtEnd)
+        if (hasRunDry && answer.next.offset < answer.stableEnd)
           cursor.windowBytes = Math.min(WINDOW_BYTES.max, GROWTH * bytesMax)
       }
       inbox.take(cursor, answer, fetch)

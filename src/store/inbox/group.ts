@@ -94,6 +94,7 @@ export class InboxGroup {
     this.#fetcher = new Fetcher({
       name,
       inboxes,
+      isOrdered,
       topics,
       loop,
       clock: context.io.clock,

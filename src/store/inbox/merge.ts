@@ -4,26 +4,26 @@
  *
  * The next record is the first of the partition where that has the oldest timestamp. A timer that is due
  * comes before it unless the record is older. A partition of which nothing has been fetched holds up both,
- * until a fetch has found it at its end, and that fetch has begun late enough: after the record had come
- * here, or after the timer was due. An earlier answer would say nothing about the time since, which is
+ * until a fetch has found it at its end, and that fetch has begun late enough: after an answer had shown
+ * the record as committed, or after the timer was due. An earlier answer would say nothing about the time since, which is
  * long after a pause or while a broker hangs.
  */
 import { MinHeap } from '../../base/index.ts'
 import { LOOK_MS } from '../outbox/timers.ts'
 import type { TimerClock } from '../outbox/timers.ts'
 import type { FetchedRecord } from '../topics.ts'
-import type { Cursor, Failure, Fetch, HeldChunk } from './cursor.ts'
+import type { Cursor, Failure, Fetch } from './cursor.ts'
 import type { Inbox } from './inbox.ts'
 import { OrderedTimers } from './ordered-timers.ts'
 import type { OrderedTimer, ReadRows } from './ordered-timers.ts'
 
-const KIB = 1024
+const MIB = 1024 * 1024
 /**
- * The cursors of a group share this for their decoded records, and those in use may take as much again. A
- * batch that does not fit is decoded in parts, and decompressed for each.
+ * The memory for decompressed records. The cursors of a group share the first, and those in use may take
+ * the second besides. A batch that does not fit is read in slices, and decompressed for each.
  */
-const DECODED_BYTES = 32 * KIB * KIB
-const DECODED_BYTES_MAX = { share: 256 * KIB, inUse: 4 * KIB * KIB }
+const DECODED_BYTES = { shared: 48 * MIB, spare: 16 * MIB }
+const SLICE_BYTES_MAX = 4 * MIB
 
 /** A partition's next record. */
 export interface Head {
@@ -35,9 +35,8 @@ export interface Head {
   /** How many records of the cursor have been taken. */
   index: number
   timestampMs: number
-  /** Set when the merge gives this head. */
+  /** A new copy, whenever the merge gives this head. */
   record: FetchedRecord
-  chunk: HeldChunk | null
 }
 
 export interface DueTimer extends OrderedTimer {
@@ -68,6 +67,14 @@ export interface Members {
   readonly clock: TimerClock
 }
 
+const UNREAD: FetchedRecord = {
+  offset: -1,
+  epoch: -1,
+  timestampMs: -1,
+  key: null,
+  value: null,
+  headers: [],
+}
 const WAIT: Wait = { kind: 'wait' }
 
 function compare(a: Head, b: Head): number {
@@ -76,6 +83,8 @@ function compare(a: Head, b: Head): number {
 
 export class Merge {
   readonly timers: OrderedTimers
+  /** What it has decoded for the records that were taken. That memory is free again when they are stored. */
+  decodedBytes = 0
   readonly #members: Members
   readonly #nowMs: number
   readonly #timerFailure: TimerFailure | null
@@ -92,7 +101,8 @@ export class Merge {
   /** Without an order: when the first partition whose record has failed may go on. */
   #retryMs = Infinity
   readonly #shareBytes: number
-  #freeBytes = 2 * DECODED_BYTES
+  /** What it may decode beyond the shares. */
+  #spareBytes = DECODED_BYTES.spare
 
   constructor(members: Members, read: ReadRows, nowMs: number, timerFailure: TimerFailure | null) {
     const { inboxes, isOrdered, outboxes } = members
@@ -101,17 +111,16 @@ export class Merge {
     this.#timerFailure = timerFailure
     this.timers = new OrderedTimers(outboxes, read)
     const count = inboxes.reduce((sum, { cursors }) => sum + cursors.size, 0)
-    this.#shareBytes = Math.min(DECODED_BYTES_MAX.share, DECODED_BYTES / count)
+    this.#shareBytes = Math.min(SLICE_BYTES_MAX, DECODED_BYTES.shared / count)
     for (const [rank, inbox] of inboxes.entries()) {
       if (isOrdered && !inbox.isComplete) this.#isBlind = true
       for (const cursor of inbox.cursors.values()) {
         const timestampMs = cursor.timestampAt(0, this.#shareBytes)
         const retryMs = cursor.failure?.dueMs ?? 0
-        this.#freeBytes -= Math.max(this.#shareBytes, cursor.decodedBytes)
+        this.#spareBytes -= Math.max(0, cursor.decodedBytes - this.#shareBytes)
         if (timestampMs === null) this.#onDrained(cursor)
         else if (!isOrdered && retryMs > nowMs) this.#retryMs = Math.min(this.#retryMs, retryMs)
-        else {
-          const unread = { record: null as never, chunk: null }
+        else
           this.#heads.push({
             kind: 'record',
             inbox,
@@ -119,9 +128,8 @@ export class Merge {
             rank,
             index: 0,
             timestampMs,
-            ...unread,
+            record: UNREAD,
           })
-        }
       }
     }
     this.#head = this.#heads.pop()
@@ -143,7 +151,7 @@ export class Merge {
     const { cursor } = head
     const decodedBytes = cursor.decodedBytes
     const timestampMs = cursor.timestampAt(++head.index, this.#allowanceOf(head))
-    this.#freeBytes -= cursor.decodedBytes - decodedBytes
+    this.decodedBytes += cursor.decodedBytes - decodedBytes
     const other = this.#heads.peek()
     if (timestampMs === null) this.#onDrained(cursor)
     else {
@@ -155,8 +163,8 @@ export class Merge {
   }
 
   #allowanceOf({ index }: Head): number {
-    const spareBytes = index === 0 ? 0 : Math.min(DECODED_BYTES_MAX.inUse, this.#freeBytes)
-    return Math.max(this.#shareBytes, spareBytes)
+    const spareBytes = index === 0 ? 0 : this.#spareBytes - this.decodedBytes
+    return Math.max(this.#shareBytes, Math.min(SLICE_BYTES_MAX, spareBytes))
   }
 
   #peekRecord(head: Head): Head | Wait {
@@ -165,11 +173,9 @@ export class Merge {
     if (retryMs > this.#nowMs) return { kind: 'wait', untilMs: retryMs }
     const decodedBytes = cursor.decodedBytes
     head.record = cursor.recordAt(index, this.#allowanceOf(head))
-    this.#freeBytes -= cursor.decodedBytes - decodedBytes
-    if (head.chunk === null || head.record.offset >= head.chunk.offsetEnd)
-      head.chunk = cursor.chunkOf(head.record)
+    this.decodedBytes += cursor.decodedBytes - decodedBytes
     // A leader answers for all partitions of one request at one moment.
-    const { fetch } = head.chunk
+    const fetch = cursor.fetchOf(index)
     const end = this.#firstEnd
     const endTick = end === fetch ? this.#secondEndTick : (end?.startTick ?? Infinity)
     if (endTick > fetch.endTick) return head

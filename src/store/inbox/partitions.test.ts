@@ -1,12 +1,13 @@
 /** What an inbox reads and keeps in memory when its topic has many partitions. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
+import { RecordCursor } from '../../records/encoding/record-cursor.ts'
 import { SimDiskFile } from '../../world/disk/disk-file.ts'
 import type { InboxRecord } from '../contracts.ts'
 import { add, centsOf, replicated } from '../store-world.fixture.ts'
 import type { Place, Tx } from '../store-world.fixture.ts'
-import { addTopic } from '../topics.fixture.ts'
-import { writeBatch } from './inbox.fixture.ts'
+import { addTopic, storedErrors } from '../topics.fixture.ts'
+import { noteRecord, trailOf, writeBatch } from './inbox.fixture.ts'
 import type { Timed } from './inbox.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -85,5 +86,26 @@ test(
       codec: 'gzip',
     } as const
     expect([await applyBacklog(place, backlog), place.events()]).toEqual([0, []])
+  }),
+)
+
+test(
+  'a batch that cannot be decoded is reported, and the records before it count once',
+  { tags: 'ci' },
+  replicated(async (place) => {
+    await addTopic(place, 'in')
+    const client = place.world.client()
+    for (const text of ['a', 'b', 'xyz', 'c']) await writeBatch(client, ['in', 0], [[1, text]])
+    // No broker takes such a batch, so the parser fails at the only value of three bytes.
+    const next = Reflect.get(RecordCursor.prototype, 'next')
+    vi.spyOn(RecordCursor.prototype, 'next').mockImplementation(function (this: RecordCursor) {
+      return next.call(this) && this.valueLength !== 3
+    })
+    const store = await place.open({ inboxes: { in: noteRecord } })
+    await place.world.sleep(5000)
+    expect([trailOf(store), place.events()]).toEqual(['ab', ['log.inbox.failed']])
+    vi.restoreAllMocks()
+    await place.world.sleep(3000)
+    expect([trailOf(store), await storedErrors(store)]).toEqual(['abxyzc', {}])
   }),
 )
