@@ -1,4 +1,7 @@
-/** What it costs to ask for a job, and to start a worker, among many delayed jobs with own ids. */
+/**
+ * What it costs to ask for a job, and to start a worker, among many delayed jobs with custom job
+ * ids.
+ */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HighwaterNode } from '../../test/harness/highwater.ts'

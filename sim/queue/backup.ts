@@ -17,7 +17,7 @@ const LATE_MS = [100, 900] as const
 interface Reading {
   /** When the archiver asked for the ends of the jobs. It had read the groups' state before. */
   settledIds: ReadonlySet<string>
-  /** How many own ids were first used while its question about the shared state was late. */
+  /** How many custom job ids were first used while its question about the shared state was late. */
   newIdCount: number
 }
 

@@ -17,7 +17,7 @@ const ROUNDING_MS = 1
 const LONG_KINDS: readonly JobKind[] = ['slow', 'hanging']
 const LONG_JOBS_MAX = 3
 
-/** One call of `add` or `schedule`. Calls with the same own id have different values. */
+/** One call of `add` or `schedule`. Calls with the same custom job id have different values. */
 export interface Entry {
   /** The job's value. */
   readonly number: number
@@ -83,7 +83,7 @@ export class Ledger {
     return 2 * skewMs + driftMs
   }
 
-  /** The own ids so far. */
+  /** The custom job ids so far. */
   get ownIds(): Set<string> {
     return new Set(this.#entries.filter((it) => it.hasOwnId).map(({ id }) => String(id)))
   }
@@ -103,7 +103,7 @@ export class Ledger {
     )
   }
 
-  /** Makes up a job, which the caller adds at once with its delay and its own id. */
+  /** Makes up a job, which the caller adds at once with its delay and its custom job id. */
   drawJob(): Entry {
     const { delayMsMax, ownIdChance } = this.#scene.profile.queue
     const prng = this.#prng
@@ -140,7 +140,10 @@ export class Ledger {
     return entry
   }
 
-  /** Mostly a job that waits for its time or for a worker. Null if there is none with a known id. */
+  /**
+   * Mostly a job that waits for its time or for a worker. Null if there is none with a kncustom job
+   * id.
+   */
   pickToCancel(): Entry | null {
     const { nowMs } = this.#scene.world
     const known = this.#entries.filter(({ id }) => id !== null)
@@ -153,7 +156,7 @@ export class Ledger {
   /** Call it right before `cancel`. Returns the function that takes the answer. */
   cancelling(entry: Entry): (isCancelled: boolean) => void {
     const { world } = this.#scene
-    // An own id may belong to another call's job.
+    // A custom job id may belong to another call's job.
     const wasStored = !entry.hasOwnId && entry.confirmedMs < world.nowMs
     const wasDone = wasStored && entry.isDone
     const knownState = this.#watch(String(entry.id))
@@ -236,7 +239,7 @@ export class Ledger {
     }
   }
 
-  /** Call it with `get` of an own id. Returns the function that checks the answer. */
+  /** Call it with `get` of a custom job id. Returns the function that checks the answer. */
   getting(id: string): (status: JobStatus | null) => JobStatus | null {
     const knownState = this.#watch(id)
     const before = this.#entriesOf(id)

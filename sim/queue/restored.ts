@@ -1,7 +1,7 @@
 /**
- * Restores the busiest point on one new node. There a program adds every own id again, as one would that
- * cannot know which of its jobs the point has. In a third of the runs the jobs are deleted first, as if
- * the point were inexact.
+ * Restores the busiest point on one new node. There a program adds every custom job id again, as
+ * one would that cannot know which of its jobs the point has. In a third of the runs the jobs are
+ * deleted first, as if the point were inexact.
  */
 import { ArchiveReader } from '../../src/archive/index.ts'
 import { restoreNode } from '../../src/backup/restore/index.ts'

@@ -7,7 +7,7 @@ import type { Story } from './profile.ts'
 import type { Program } from './program.ts'
 import type { Conduct, Deploy, Holder, StoreScene } from './scene.ts'
 
-/** How soon another instance goes on. A holder that fails steps aside ever more rarely. */
+/** How soon another instance goes on. A holder that fails gives up the lease ever more rarely. */
 const TAKEOVER_MS = { kill: 10_000, pause: 10_000, close: 1_000, fail: Infinity }
 /** A minute, and the time between two of the store's checks. */
 const REPORT_MS = 71_000

@@ -141,7 +141,7 @@ void (async () => {
 })()
 `
 
-test('an own id loads the replicated log, a cron pattern its library, and plain jobs neither', async () => {
+test('a custom job id loads the replicated log, a cron pattern its library, and plain jobs neither', async () => {
   project.write('lazy.cjs', LAZY_PROGRAM)
   const options = { cwd: temporaryFolder('program'), env: { NODE_OPTIONS: undefined } }
   const { stdout } = await runOk(process.execPath, [join(project.folder, 'lazy.cjs')], options)

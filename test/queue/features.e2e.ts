@@ -1,6 +1,7 @@
 /**
- * Own ids, schedules, cancelling, pausing, outages and the limits of a worker, on a real broker and in
- * real time. It exists for `TEST_BROKER=apache`: the short forms are in src/queue, on the simulated world.
+ * Custom job ids, schedules, cancelling, pausing, outages and the limits of a worker, on a real
+ * broker and in real time. It exists for `TEST_BROKER=apache`: the short forms are in src/queue, on
+ * the simulated world.
  *
  * @module-tag long
  */

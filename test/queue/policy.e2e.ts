@@ -28,7 +28,7 @@ async function start(policy: readonly string[]) {
   return { brokers: node.bootstrap, client, warnings, command }
 }
 
-/** A delayed job with an own id and a history needs all six topics. */
+/** A delayed job with a custom id and a history needs all six topics. */
 async function useQueue(brokers: string, name: string, options = {}): Promise<void> {
   const queue = await openQueue(name, { ...options, brokers, keepHistoryMs: 86_400_000 })
   try {

@@ -138,7 +138,10 @@ export class Scene {
     return [...(await listStartAndEndOffsets(this.client, partitions)).values()]
   }
 
-  /** The records that the queue's topic has ever had. A job that was delivered in vain adds a copy. */
+  /**
+   * The records that the queue's topic has ever had. A delivery that did not finish the job adds a
+   * copy.
+   */
   async recordCount(): Promise<number> {
     return (await this.logs()).reduce((sum, { end }) => sum + end, 0)
   }

@@ -125,9 +125,9 @@ class QueueSoak {
   #addedCount = 0
   #valueCount = 0
   #checkedCounts = 0
-  /** The last quick job without an own id, unless it was given to `cancel`. */
+  /** The last quick job without a custom id, unless it was given to `cancel`. */
   #lastQuickId: string | null = null
-  /** The own ids around the present fault, which are added once more after it. */
+  /** The custom job ids around the present fault, which are added once more after it. */
   #lastOwnIds: string[] = []
   /** Their jobs may be stored, and are cancelled at the end. */
   readonly #failedReminders: string[] = []

@@ -94,7 +94,7 @@ test.concurrent('a slow disk is named, and changes no exit code', async ({
 })
 
 test(
-  'a replica that has stepped aside is named, and makes the cluster unhealthy',
+  'a replica that has left the ISR for its disk is named, and makes the cluster unhealthy',
   { tags: 'long' },
   async ({ onTestFinished }) => {
     const scene = await startScene([1, 2, 3])

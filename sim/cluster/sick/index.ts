@@ -1,9 +1,9 @@
 /**
  * The sick profile: disks that hang or are slow, while their nodes go on sending heartbeats.
  *
- * Two seeds of three play one of `stories.ts`, which say who must step aside and who must not. The
- * others add both faults to those of the cluster profile, whose promises about records must hold
- * whatever the verdicts are.
+ * Two seeds of three play one of `stories.ts`, which say which replicas must leave the ISR and
+ * which must not. The others add both faults to those of the cluster profile, whose promises about
+ * records must hold whatever the verdicts are.
  */
 import { present } from '../../../src/base/index.ts'
 import { failureOf } from '../../../src/world/index.ts'

@@ -167,7 +167,7 @@ export class SickScene extends Scene {
   }
 }
 
-/** The fewest in-sync replicas that stepping aside may leave. */
+/** The fewest in-sync replicas that must remain when a replica leaves because of its disk. */
 export function floorOf({ minIsr }: Placed, sickness: Sickness): number {
   return Math.max(minIsr, sickness === 'slow' ? 2 : 1)
 }

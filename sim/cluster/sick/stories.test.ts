@@ -41,7 +41,7 @@ test(
 )
 
 test.for(byDepth(TYPICAL, TYPICAL, ALL))(
-  'a node steps aside just where it may: %s, %s',
+  'a node leaves the in-sync set only where it may: %s, %s',
   { tags: 'ci' },
   async ([story, sickness]) => {
     const { failure } = await runStory(

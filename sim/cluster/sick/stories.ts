@@ -1,4 +1,4 @@
-/** One story for each limit of stepping aside. */
+/** One story for each limit on leaving the ISR because of a degraded disk. */
 import { present } from '../../../src/base/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { Violation } from '../../violation.ts'
@@ -124,7 +124,10 @@ async function expectCurrentMetadata({ scene, sick }: Cast): Promise<void> {
   )
 }
 
-/** Deletes a partition's first record, which must not wait for a replica that has stepped aside. */
+/**
+ * Deletes a partition's first record, which must not wait for a replica that has left the ISR
+ * because of its disk.
+ */
 async function deleteRecords({ router }: SickScene, to: Placed | undefined): Promise<void> {
   if (to === undefined) return
   const topics = [{ name: to.topic, partitions: [{ partitionIndex: to.index, offset: 1 }] }]

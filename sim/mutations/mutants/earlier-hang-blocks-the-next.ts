@@ -2,7 +2,8 @@ import type { Mutant } from '../mutant.ts'
 
 export const earlierHangBlocksTheNext: Mutant = {
   name: 'earlier-hang-blocks-the-next',
-  title: 'A disk that has hung lately is no better than one that hangs now, so nobody steps aside',
+  title:
+    'A disk that has hung lately is no better than one that hangs now, so no replica leaves the ISR',
   source: 'Highwater',
   profile: 'sick',
   needs: ({ plan }) => plan?.story === 'a hang, and then another',

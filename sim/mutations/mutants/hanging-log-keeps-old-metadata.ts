@@ -4,7 +4,7 @@ export const hangingLogKeepsOldMetadata: Mutant = {
   name: 'hanging-log-keeps-old-metadata',
   title:
     'A node whose metadata log hangs does not learn that it was replaced, and keeps its clients',
-  source: 'the design of stepping aside',
+  source: 'the design for degraded disks',
   profile: 'sick',
   needs: ({ plan }) => plan?.story === 'one sick disk' && plan.sickness === 'hanging',
   complaint: /^(old metadata|slow writes|has not stepped aside):/,

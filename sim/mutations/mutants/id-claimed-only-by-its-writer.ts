@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts'
 
 export const idClaimedOnlyByItsWriter: Mutant = {
   name: 'id-claimed-only-by-its-writer',
-  title: "A worker starts a job with an own id before anybody has recorded the job's claim",
+  title: "A worker starts a job with a custom id before anybody has recorded the job's claim",
   source: 'the design of the job queue',
   profile: 'queue',
   needs: ({ nodes, queue }) => nodes.length === 1 && queue.ownIdChance > 0.5 && !queue.cancels,

@@ -1,4 +1,4 @@
-/** Metrics of commits that stand still, and of replicas that have stepped aside. */
+/** Metrics of stalled commits, and of replicas that have left the ISR because of their disk. */
 import { asideCounts } from '../aside-counts.ts'
 import type { Broker } from '../services.ts'
 
@@ -23,7 +23,7 @@ export function registerStallMetrics(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_replication_replicas_aside',
-    help: 'Replicas of this broker that have stepped aside because their disk is hanging, slow or full; no sample without any',
+    help: 'Replicas of this broker that have left the in-sync set because their disk is hanging, slow or full; no sample without any',
     kind: 'gauge',
     labels: ['cause'],
     collect: () =>
