@@ -1,4 +1,4 @@
-/** Connects the room `backup` to a node. With `backup.url` unset, nothing of that room is loaded. */
+/** Connects the module `backup` to a node. The module is loaded only if `backup.url` is set. */
 import { fileURLToPath } from 'node:url'
 import { StoreError } from '../io/index.ts'
 import type { Io } from '../io/index.ts'

@@ -1,7 +1,7 @@
 /**
  * Tells the backup that this broker has erased values of compacted topics. The archiver copies only
- * what is appended, so it would keep them. The marks lie in the metadata, where every later archiver
- * finds them too.
+ * appended data, so the backup would otherwise keep those values. The broker stores a marker for
+ * each erasure in the cluster's metadata, where later archivers find it too.
  */
 import type { ClusterController } from '../controller/index.ts'
 import { archiverCandidates, erasuresOf, ERASURES_KEY, formatErasures } from '../metadata/index.ts'

@@ -1,4 +1,4 @@
-/** Opens a node's HTTP port, and gives the rooms `http` and `console` what they need of the node. */
+/** Opens a node's HTTP port, and gives the modules `http` and `console` access to the node. */
 import { present } from '../base/index.ts'
 import { loadConsole } from '../console/index.ts'
 import { loadGuard, loadRoutes } from '../http/index.ts'

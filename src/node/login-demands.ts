@@ -1,4 +1,7 @@
-/** Whether a node's Kafka listeners ask who their clients are. Its HTTP ports follow them. */
+/**
+ * Determines whether a node's Kafka listeners require authentication. The node's HTTP ports follow
+ * the listeners.
+ */
 import { isLoopback } from '../io/index.ts'
 import type { Listener } from '../metadata/index.ts'
 import { httpAddress } from './config/node-config.ts'

@@ -1,4 +1,4 @@
-/** Connects the room `registry` to a broker. Nothing of that room is loaded before the first request. */
+/** Connects the schema registry to a broker. The module `registry` is loaded at the first request. */
 import { present } from '../base/index.ts'
 import type { TopicCreator } from '../controller/index.ts'
 import { servePlainHttp } from '../io/index.ts'

@@ -6,7 +6,7 @@
  *       → HTTP → partitions, groups → brokers' listeners → registration → unfenced → serving
  *
  * A node has the role of a controller, of a broker, or both. A single node is a quorum of one and a
- * cluster of one, on the code path of a larger one.
+ * cluster of one, and runs the same code as a node of a larger cluster.
  */
 import { BufferPool, randomUuid, msUntilNextMultiple } from '../base/index.ts'
 import { Controller } from '../controller/index.ts'

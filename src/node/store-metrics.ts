@@ -1,7 +1,8 @@
 /**
- * Reports how full the stores are that this broker leads, and what waits in them. Their snapshots and
- * their inboxes' topics may lie on other brokers, so it reads them as a client. That code loads at the
- * first scrape that finds a log. A scrape never waits: it starts a reading, and a later one reports it.
+ * Metrics of the stores (`highwater/store`) whose logs this broker leads: how full each store is,
+ * and its backlog. A store's snapshots and the topics of its inboxes may be on other brokers, so
+ * this broker reads them as a client. The client code is loaded at the first scrape that finds such
+ * a log. A scrape never waits: it starts a read, and a later scrape reports the result.
  */
 import { MACHINE_STOPS, present, STATE_SUFFIX } from '../base/index.ts'
 import { contain } from '../io/index.ts'

@@ -1,4 +1,4 @@
-/** How a node keeps a note of its own in the cluster's metadata: as a dynamic broker setting. */
+/** Stores a node's internal state in the cluster's metadata, as a dynamic broker setting. */
 import { controllerRequests } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
 import { configResourceTypes } from '../metadata/index.ts'

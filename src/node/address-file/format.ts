@@ -1,13 +1,13 @@
 /**
- * A node tells others where it listens, in its first log dir:
+ * The address file, which tells other processes where a node listens. It is in the first log dir:
  *
  *     highwater.address        JSON. Only the holder of the log dir's own lock writes it.
  *     highwater.address.lock   locked by that node, from when it has written the file until it stops
  *
  * The file alone proves nothing, because it outlives a crash and is copied with the directory. The
- * lock does neither. So a reader that first finds the lock held, and then reads the file, has the
- * words of a running node. It cannot test the log dir's own lock instead: that is held before the
- * file is written, and the test could make a start fail.
+ * lock does neither. So a reader that first finds the lock held, and then reads the file, knows
+ * that a running node wrote it. The reader cannot test the log dir's own lock instead: that lock is
+ * held before the file is written, and the test could make a start fail.
  *
  * Other versions of Highwater read the file during a deploy, so fields may only be added.
  */

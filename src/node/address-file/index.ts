@@ -1,3 +1,3 @@
-/** How others find a running node by its directory. It imports nothing of the server. */
+/** Lets other processes find a running node by its directory. Imports no server code. */
 export { describeOwner, HOST_LOCK, readRunningNode } from './format.ts'
 export type { Addresses } from './format.ts'

@@ -1,4 +1,7 @@
-/** Times the probes of one log dir. One runs at a time, and none is ever given up. */
+/**
+ * Measures the latency of one log dir with probes. One probe runs at a time, and a probe is never
+ * abandoned.
+ */
 import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { DiskHealth } from '../../liveness/index.ts'

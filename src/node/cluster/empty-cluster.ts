@@ -1,4 +1,4 @@
-/** Keeps a restored cluster from beginning without the metadata of its backup. */
+/** Prevents a restored cluster from starting without the metadata of its backup. */
 import type { Disk } from '../../io/index.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'

@@ -1,4 +1,7 @@
-/** Starts a node with `cluster.join`: asks the other machines, and formats an empty disk for their cluster. */
+/**
+ * Starts a node with `cluster.join`: queries the other listed machines, and formats an empty disk
+ * for their cluster.
+ */
 import { NetworkError, sleep } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { withLockedDirs } from '../../log/index.ts'

@@ -1,10 +1,10 @@
 /**
  * Decides whether a node with `cluster.join` may start. Pure.
  *
- * Such a node never begins a cluster. With an empty disk it waits for a leader among the other
- * machines, and joins under a new directory id, so that it cannot vote for the disk that it has
- * lost (KIP-853). That is why one command serves for a machine's first start and after the loss of
- * its disk.
+ * Such a node never bootstraps a cluster. With an empty disk it waits for a leader among the other
+ * machines, and joins under a new directory id, so that it cannot vote in place of the replica on a
+ * disk that it has lost (KIP-853). That is why one command serves for a machine's first start and
+ * after the loss of its disk.
  */
 import type { VoterSet } from '../../quorum/index.ts'
 import { showAddress } from '../config/host-port.ts'

@@ -1,4 +1,7 @@
-/** What `cluster.join` says about a node whose disk was moved or copied to another address. Pure. */
+/**
+ * Detects, for a node with `cluster.join`, that its disk was moved or copied to a machine with
+ * another address. Pure.
+ */
 import type { ClusterImage } from '../../metadata/index.ts'
 import type { HostPort } from '../../quorum/index.ts'
 import { controllerOf } from '../config/join.ts'

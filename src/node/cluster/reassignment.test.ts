@@ -94,7 +94,7 @@ test('a new controller completes a move that only removes replicas, after the fl
   expect(await scene.cutPower()).toEqual([3, 4])
 })
 
-test('a move to a disk that has stepped aside as slow ends', async () => {
+test('a move to a replica that has left the ISR for a slow disk ends', async () => {
   const { node, image, until, move, moved } = await started([2, 3, 4], 4)
   node(4).machine.volume.extraSyncMs = 400
   for (let i = 0; i < 30 && image().isr.includes(4); i++) {

@@ -1,8 +1,9 @@
 /**
  * Flushes this broker's replicas of the partitions that are about to lose their other replicas.
- * Until that is done, its heartbeats report the metadata offset from before the reassignment, so the
- * controller does not complete it (`controller/partitions/replica-removals.ts`). Later records need
- * no such care: a partition flushes before it acknowledges while it is being reassigned.
+ * Until the flushes are done, the broker's heartbeats report the metadata offset from before the
+ * reassignment, so the controller does not complete the reassignment
+ * (`controller/partitions/replica-removals.ts`). Later records need no such care: a partition
+ * flushes before it acknowledges while it is being reassigned.
  */
 import type { Uuid } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'

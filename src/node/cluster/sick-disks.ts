@@ -1,8 +1,8 @@
 /**
- * Lets this node step aside while one of its disks hangs or is slow. When operations wait for long,
- * it probes its disks and asks its peers about theirs. `DiskHealth` gives the verdict, on which the
- * quorum and the partitions act. Nothing here waits for a disk, and a cluster with quick disks sends
- * and writes nothing.
+ * Makes this node hand over leadership and leave the in-sync sets while one of its disks hangs or
+ * is slow. When disk operations take long, the node probes its disks and asks its peers about their
+ * disks. `DiskHealth` evaluates the results, and the quorum and the partitions act on its verdict.
+ * Nothing here waits for a disk, and a cluster with fast disks sends and writes nothing.
  */
 import type { Io } from '../../io/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
@@ -182,7 +182,10 @@ export class SickDisks {
     )
   }
 
-  /** A controller that answers ProbeDisks also checks the limits when a replica steps aside. */
+  /**
+   * A controller that answers ProbeDisks also checks the limits when a replica asks to leave the
+   * ISR.
+   */
   #tellPartitions(): void {
     const { quorum, identity, reviewReplicas } = this.#options
     const { id } = quorum.leader

@@ -1,9 +1,9 @@
 /**
- * Stops a node in a cluster that uses a level or setting which the node does not know
+ * Stops a node if its cluster uses a feature level or a setting that the node does not know
  * (`metadata/features.ts`).
  *
- * The quorum asks only about current metadata. An earlier state does not count, so lowering the
- * level is a way out.
+ * Only the current metadata is checked, not earlier states in the log. So lowering the feature
+ * level lets the node start again.
  */
 import type { Io } from '../../io/index.ts'
 import {

@@ -1,5 +1,5 @@
 /**
- * A node's configuration out of environment variables, as in Apache Kafka's container image
+ * Reads a node's configuration from environment variables, as in Apache Kafka's container image
  * (KafkaDockerWrapper.scala, KIP-975): `KAFKA_LOG_DIRS` is `log.dirs`, `__` stands for `_` and
  * `___` for `-`. `HIGHWATER_…` means the same and wins over `KAFKA_…`.
  */

@@ -1,7 +1,7 @@
 /**
- * `cluster.join` lists the machines of a cluster. With `node.id` it stands for the keys that Kafka
- * needs for a node of a cluster: roles, listeners and the addresses of the quorum. This file derives
- * those keys. `../cluster/join-driver.ts` does the joining.
+ * `cluster.join` lists the machines of a cluster. Together with `node.id`, it replaces the keys
+ * that Kafka needs for a node of a cluster: roles, listeners and the addresses of the quorum. This
+ * file derives those keys. `../cluster/join-driver.ts` does the joining.
  */
 import { manualPage, withoutSecrets } from '../../base/index.ts'
 import { isLoopback } from '../../io/index.ts'

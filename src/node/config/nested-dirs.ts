@@ -1,6 +1,7 @@
 /**
- * A broker of Apache Kafka does not start if a log dir has a folder that is not a partition, so
- * nested directories would prevent a switch back to it. Its controllers do not look there.
+ * Checks for log dirs that are nested in each other. A broker of Apache Kafka does not start if a
+ * log dir contains a folder that is not a partition, so nested directories would prevent a switch
+ * back to Apache Kafka. Its controllers make no such check.
  */
 import { partitionName } from '../../base/index.ts'
 import type { Disk } from '../../io/index.ts'

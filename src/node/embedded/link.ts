@@ -1,4 +1,4 @@
-/** What passes between a program and the thread of its node. */
+/** The types of the data and calls that a program and its node's worker thread exchange. */
 import type { Addresses, Ports, Sharing } from '../address-file/format.ts'
 import type { LogLine } from './api.ts'
 import type { NodeErrorCode } from './errors.ts'

@@ -1,4 +1,7 @@
-/** Checks what a program passes. The node itself checks the settings, as for `highwater start`. */
+/**
+ * Validates the options of `startNode`. The node itself validates the settings, as it does under
+ * `highwater start`.
+ */
 import { optionsProblem } from '../../base/index.ts'
 import { workingDirectory } from '../../io/index.ts'
 import type { NodeOptions } from './api.ts'

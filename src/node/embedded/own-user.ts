@@ -1,6 +1,7 @@
 /**
- * The data directory is closed to the other users of the machine, so the ports that an embedded node
- * opens by default are too. Those that the program has configured, or that demand a login, stay open.
+ * Restricts the default ports of an embedded node to the operating system user who runs it, because
+ * the data directory is closed to other users too. A port that the program has configured, or that
+ * requires a login, stays open to all users.
  */
 import { LogLimiter, serveHttp } from '../../io/index.ts'
 import type { Io, ListenOptions, Network } from '../../io/index.ts'

@@ -1,4 +1,4 @@
-/** `startNode` of `highwater/node`, and the life of a node that is not shared. */
+/** `startNode` of `highwater/node`, and the lifecycle of a node that is not shared. */
 import { inMicrotask } from '../../io/index.ts'
 import type { EmbeddedNode, NodeOptions } from './api.ts'
 import { aborted } from './errors.ts'

@@ -2,9 +2,9 @@
  * The program's side of an embedded node, which runs in a worker thread (`worker.ts`).
  *
  * The thread is to the node what the process is under `highwater start`. A bug in background work
- * ends it without a clean-shutdown marker, whatever the program does with unhandled rejections.
- * Its end takes all timers, sockets, locks and further threads along. And neither event loop can
- * stall the other.
+ * ends the thread without a clean-shutdown marker, whatever the program does with unhandled rejections.
+ * When the thread ends, all its timers, sockets, locks and child threads end too. And neither event
+ * loop can stall the other.
  */
 import { MISSING_FILES_ADVICE, threadEntry } from '../../base/index.ts'
 import { hasThreadEntry, startThread } from '../../io/node/worker-threads/index.ts'

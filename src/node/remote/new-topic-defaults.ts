@@ -1,7 +1,8 @@
 /**
- * A user's topic keeps the replicas with which it is created, and by default their number follows the
- * registered brokers. So while a cluster starts, a broker holds such a creation back for a while.
- * After that the controller refuses it as long as there are fewer brokers than voters.
+ * Delays the creation of topics with the default replication factor while a cluster starts. That
+ * default follows the number of registered brokers, and a user's topic keeps the replicas with
+ * which it is created. After the delay, the controller refuses the creation as long as there are
+ * fewer brokers than voters.
  */
 import { settingsForNewTopics } from '../../controller/index.ts'
 import { LogLimiter, sleep } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** Creates internal topics and those that clients use, and says why if the controller refuses. */
+/**
+ * Creates internal topics, auto-creates topics for clients, and reports the reason if the
+ * controller refuses.
+ */
 import { controllerRequests, ensureTopicRequest } from '../../controller/index.ts'
 import type { ClusterController, RequestInfo, TopicCreator } from '../../controller/index.ts'
 import { LogLimiter } from '../../io/index.ts'

@@ -1,7 +1,7 @@
 /**
- * Puts into words what a request to the controller has changed. Pure.
+ * Describes, for the audit log, what a request to the controller has changed. Pure.
  *
- * It reads the request and the response, and no metadata records, because those do not say who
+ * It reads the request and the response, and no metadata records, because the records do not say who
  * asked, and the controller may be Apache Kafka's.
  */
 import { partitionName, someOf } from '../../base/index.ts'

@@ -1,4 +1,7 @@
-/** Warns of values that the cluster stores for topics and brokers, and that change nothing here. */
+/**
+ * Warns about topic and broker settings that the cluster stores, but that have no effect in
+ * Highwater.
+ */
 import { someOf } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import {

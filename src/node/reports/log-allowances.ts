@@ -1,10 +1,11 @@
 /**
- * Keeps any event from flooding a node's log, whoever repeats it: clients, or a fault that lasts.
- * Every line passes through here, so no caller has to think of it.
+ * Rate-limits a node's log, so that neither clients nor a lasting fault can flood it by repeating
+ * an event. Every line passes through here, so callers need no limit of their own.
  *
- * Each event has an allowance of lines, which grows back slowly. While that is used up, only news
- * is written. The other lines are counted, and the last of them follows a minute after the first,
- * with their number in `suppressed`.
+ * Each event has an allowance of lines, which refills slowly. While the allowance is used up, only
+ * lines with new information are written (../README.md lists them). The other lines are counted. A
+ * minute after the first suppressed line, the last suppressed line is written, with the count in
+ * `suppressed`.
  */
 import { TokenBucket } from '../../base/index.ts'
 import type { Clock, LogFields, LogLevel, Telemetry, Timer } from '../../io/index.ts'

@@ -1,4 +1,4 @@
-/** What a starting node waits for, in words: for its log and for `/health/ready`. */
+/** Describes what a starting node is waiting for, for its log and for `/health/ready`. */
 import { manualPage } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import type { Voter } from '../../quorum/index.ts'

@@ -1,4 +1,7 @@
-/** Keeps a node from beginning empty where `log.dirs` has missed its data, as after a change of image. */
+/**
+ * Prevents a node from starting empty when its data is in a directory other than `log.dirs`, for
+ * example after a switch to another container image.
+ */
 import { posix } from 'node:path'
 import { manualPage } from '../../base/index.ts'
 import { realPathSoFar } from '../../io/index.ts'

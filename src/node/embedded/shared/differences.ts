@@ -1,6 +1,7 @@
 /**
- * Compares a call's settings and version with those of the running node. The address file has only
- * salted PBKDF2 hashes of them. Those of secrets are slow, so that guessing them is too.
+ * Compares the settings and the version of a `startNode` call with those of the running shared
+ * node. The address file contains only salted PBKDF2 hashes of them. Secrets get a slow hash, to
+ * make brute-force guessing slow.
  */
 import manifest from '../../../../package.json' with { type: 'json' }
 import { DiskError, nodeDisk, nodeEntropy, nodePbkdf2 } from '../../../io/index.ts'

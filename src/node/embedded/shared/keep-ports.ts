@@ -1,4 +1,7 @@
-/** In the node's thread: gives each listener with port 0 the port that it had under the last host. */
+/**
+ * Gives each listener with port 0 the port that it had in the process that last ran the shared
+ * node. Runs in the node's thread.
+ */
 import { NetworkError, sleep } from '../../../io/index.ts'
 import type { Io } from '../../../io/index.ts'
 import type { Ports } from '../../address-file/format.ts'

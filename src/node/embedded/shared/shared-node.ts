@@ -1,6 +1,7 @@
 /**
- * `startNode({ shared: true })`. All calls of one thread for one directory have one `Standby`, and
- * each gets a handle of its own. So hot reloading adds no work, and the last `close()` ends it.
+ * Implements `startNode({ shared: true })`. All calls in one thread for one directory share a
+ * `Standby`, and each call gets its own handle. So hot reloading adds no work. Closing the last
+ * handle ends the `Standby`.
  */
 import { resolve } from 'node:path'
 import manifest from '../../../../package.json' with { type: 'json' }

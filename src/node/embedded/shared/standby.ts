@@ -1,9 +1,10 @@
 /**
- * Follows who runs the node of a shared directory, and runs it here when nobody does.
+ * Tracks which process (the host) runs the node of a shared directory, and starts the node in this
+ * process when no host is left. The other processes are guests.
  *
- * Only the log dir's own lock decides which node runs, and the node takes that itself. The host
- * lock just keeps all guests from starting a thread at once. Guests poll, because the kernel tells
- * nobody that it has released the locks of a dead process.
+ * Only the log dir's own lock decides which node runs, and the node takes that lock itself. The
+ * host lock just keeps all guests from starting a thread at once. Guests poll, because the kernel
+ * sends no notification when it releases the locks of a dead process.
  */
 import manifest from '../../../../package.json' with { type: 'json' }
 import {
