@@ -1,4 +1,7 @@
-/** Counts the replicas that have stepped aside, once for each version of the topics' metadata. */
+/**
+ * Counts the replicas that have left the ISR because of a degraded disk. The counts are computed
+ * once for each version of the topics' metadata.
+ */
 import { asideCauseOf } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 

@@ -42,7 +42,7 @@ export function envelope(
       const handler = byKey.get(inner.api.key)
       if (handler === undefined) return refuse(errorCodes.INVALID_REQUEST)
       const { apiVersion, clientId } = inner.header
-      // Record `envelope` as the authentication method: the broker vouches for the client.
+      // Record `envelope` as the authentication method: the broker authenticated the client.
       const session = { ...context.session, principal, clientHost, authMethod: 'envelope' as const }
       const forwarded = { apiVersion, clientId: clientId ?? '', forwardedBy: context.clientId }
       const clientContext = { ...context, ...forwarded, session }

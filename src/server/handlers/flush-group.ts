@@ -1,4 +1,4 @@
-/** FlushGroup, a private API of Highwater: puts a group's offsets on this broker's disks now. */
+/** FlushGroup, a private API of Highwater: flushes a group's offsets to this broker's disks now. */
 import { LogError } from '../../log/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { FlushGroupApi } from '../../protocol/extensions/index.ts'

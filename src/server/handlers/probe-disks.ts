@@ -1,4 +1,7 @@
-/** ProbeDisks, a private API of Highwater: how fast this node's disks are. It waits for none of them. */
+/**
+ * ProbeDisks, a private API of Highwater: reports how fast this node's disks are, without waiting
+ * for a disk.
+ */
 import { ProbeDisksApi } from '../../protocol/extensions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { requireClusterAcl } from '../authorization.ts'

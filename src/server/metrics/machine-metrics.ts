@@ -1,6 +1,7 @@
 /**
- * Reports the replicated state machines that have stopped, from what their instances have stored.
- * A scrape never waits for the disk: it starts to read the new records, and the next one reports them.
+ * Metrics of replicated state machines that have stopped, based on the records that their instances
+ * have written. A scrape never waits for the disk: it starts to read the new records, and the next
+ * scrape reports them.
  */
 import { MACHINE_STOPS, MachineStops } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
