@@ -1,7 +1,7 @@
 /**
- * What all subjects of the controller share. A decision is a pure function of the metadata image, a
- * request and a {@link ControllerContext}: which records to write, and what to answer once they are
- * committed.
+ * The types and helpers that all of the controller's decisions share. A decision is a pure function
+ * of the metadata image, a request and a {@link ControllerContext}: which records to write, and
+ * what to answer once they are committed.
  */
 import type { Uuid } from '../base/index.ts'
 import type { BrokerSettings, MetadataRecord } from '../metadata/index.ts'

@@ -2,10 +2,11 @@
  * What the controller's metadata must satisfy.
  *
  * {@link checkBatch} runs in production, before every append. Another controller, such as Apache
- * Kafka's, may have left anything in the log, and a check that failed on it would stop each
- * controller in turn. So it judges only what a batch changes, in partitions that were sound.
+ * Kafka's, may have left anything in the log, and a check that failed on such state would stop each
+ * controller in turn. So `checkBatch` checks only what a batch changes, in partitions that were
+ * valid before.
  *
- * {@link checkImage} judges everything, and runs only in the simulator.
+ * {@link checkImage} checks the whole image, and runs only in the simulator.
  */
 import { assert, AssertionError, partitionName } from '../base/index.ts'
 import { isDirectoryOnline } from '../metadata/index.ts'

@@ -1,6 +1,6 @@
 /**
- * The APIs that the controller decides, each with its sender and its decision. The controller, its
- * proxy on other nodes and the server's handlers all use this table.
+ * The APIs that the controller decides, each with the kind of caller that sends it and its decision
+ * function. The controller, its proxy on other nodes and the server's handlers all use this table.
  */
 import type { MetadataImage } from '../metadata/index.ts'
 import * as m from '../protocol/index.ts'

@@ -126,7 +126,7 @@ describe('assignReplicasToDirs', () => {
   })
 })
 
-describe('a replica that steps aside', () => {
+describe('a replica that asks to leave the ISR because of its disk', () => {
   const { FULL, HANGING, SLOW, LOST, MISSING_RECORDS, UNASSIGNED } = directoryIds
 
   it.for([

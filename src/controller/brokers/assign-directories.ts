@@ -2,10 +2,10 @@
  * AssignReplicasToDirs (ReplicationControlManager in Apache Kafka, KIP-858): a broker reports which
  * log dir holds each of its replicas.
  *
- * Beyond Apache Kafka: a replica that steps aside reports a reserved directory id. The broker may
- * have decided that on older metadata, so the controller ignores it unless the others can do without
- * the replica now. A leader whose disk hangs then still gives up the lead, if that lets another
- * replica catch up.
+ * Beyond Apache Kafka: a replica with a degraded disk asks to leave the ISR by reporting a reserved
+ * directory id. The broker may have decided that on older metadata, so the controller ignores the
+ * request unless enough other replicas are in sync now. Even then, a leader whose disk hangs hands
+ * over leadership, if that lets another replica catch up.
  */
 import { partitionKey } from '../../base/index.ts'
 import {
@@ -120,7 +120,7 @@ function assignOne(
   return changePartition(topicId, partition, target, rulesOf(topic))
 }
 
-/** False for a replica that wants to step aside, and may not. */
+/** False for a replica that asks to leave the ISR because of its disk, but must stay. */
 function isAllowed(
   { cluster }: MetadataImage,
   { brokerId, id, isAlive }: Assigned,

@@ -1,6 +1,6 @@
 /**
  * BrokerHeartbeat (BrokerHeartbeatManager and ReplicationControlManager in Apache Kafka, KIP-631):
- * fenced, alive, leaving, gone.
+ * moves a broker between the states fenced, unfenced, in controlled shutdown and shut down.
  */
 import { applyRecords, CORDONED_DIRS_SINCE, metadataRecord } from '../../metadata/index.ts'
 import type { BrokerImage, MetadataImage, MetadataRecord } from '../../metadata/index.ts'

@@ -1,5 +1,5 @@
 /**
- * Brokers joining (ClusterControlManager in Apache Kafka). A process registers with each start,
+ * BrokerRegistration (ClusterControlManager in Apache Kafka). A process registers with each start,
  * under a new incarnation and fenced; it is unfenced when it has caught up with the metadata log.
  */
 import { uuidToBytes } from '../../base/index.ts'

@@ -3,7 +3,7 @@
  * (BrokerHeartbeatTracker, BrokerHeartbeatManager). A session ends:
  *
  * 1. after `broker.session.timeout.ms` without a heartbeat;
- * 2. when the failure detector finds the broker dead: it neither beats nor fetches metadata;
+ * 2. when the failure detector finds the broker dead: it neither sends heartbeats nor fetches metadata;
  * 3. when its port refuses a connection after an earlier one to the same process worked, as
  *    `liveness/broker-watch.ts` reports. If a heartbeat still follows, only the path is blocked,
  *    and further refusals are ignored;

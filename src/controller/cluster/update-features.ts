@@ -1,6 +1,6 @@
 /**
  * UpdateFeatures (FeatureControlManager in Apache Kafka; KIP-584, KIP-778): raises and lowers
- * finalized levels. All of them or none.
+ * finalized feature levels. A request succeeds or fails as a whole.
  */
 import { UNREGISTERED_CONTROLLER_TEXT } from '../../base/index.ts'
 import {

@@ -1,7 +1,7 @@
 /**
- * How far a reassignment is (PartitionReassignmentReplicas and PartitionReassignmentRevert in
- * Apache Kafka, KIP-455). While it runs, `replicas` are the targets in their order, then those that
- * will go.
+ * The progress of a reassignment (PartitionReassignmentReplicas and PartitionReassignmentRevert in
+ * Apache Kafka, KIP-455). While a reassignment runs, `replicas` lists the target replicas in their
+ * order, then the replicas that are being removed.
  */
 import { replicasAwaitedBy } from '../../metadata/index.ts'
 

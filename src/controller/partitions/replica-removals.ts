@@ -4,7 +4,8 @@
  *
  * Here such a reassignment waits until each broker that stays has reported, in a heartbeat, a
  * metadata offset that includes it. Our brokers flush the partition before they report that offset
- * (`node/cluster/removal-flushes.ts`). Others report it without a flush, so they hold up nothing.
+ * (`node/cluster/removal-flushes.ts`). Other brokers report the offset without a flush, so they do
+ * not delay the reassignment.
  */
 import { partitionKey, present } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

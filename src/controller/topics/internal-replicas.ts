@@ -1,6 +1,6 @@
 /**
  * Adds replicas to the internal topics that were created before all brokers had started, so that the
- * order of the first starts does not decide what a cluster survives. These are ordinary
+ * order of the first starts does not decide which failures a cluster survives. These are ordinary
  * reassignments, which the leaders throttle.
  */
 import {

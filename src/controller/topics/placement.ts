@@ -4,7 +4,7 @@
  * broker at most once in a partition, the leader never a fenced broker, other replicas on unfenced
  * brokers of their rack first. The start is random, so that small topics do not all begin at the
  * same broker; the order is shuffled anew after each round, so that the replicas of one broker do
- * not always lie on the same other one.
+ * not always have their followers on the same other broker.
  */
 import { present } from '../../base/index.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Remembers the internal topics from which an operator has taken replicas, as before a decommission,
- * so that `internal-replicas.ts` does not put them back.
+ * Remembers the internal topics from which an operator has removed replicas, for example before
+ * decommissioning a broker, so that `internal-replicas.ts` does not put them back.
  */
 import { isSameList } from '../../base/index.ts'
 import {
