@@ -1,4 +1,7 @@
-/** What the metadata says of the backup's archiver: which broker runs it, its retention, and its stamps. */
+/**
+ * Reads from the metadata which broker runs the backup's archiver, the backup's retention, and the
+ * stamps with which a cluster proves that it descends from the backup's newest restore point.
+ */
 import type { BrokerImage, ClusterImage } from './image/brokers.ts'
 import { configResourceTypes } from './image/configs.ts'
 import type { ConfigResource, ConfigsImage } from './image/configs.ts'

@@ -1,6 +1,6 @@
 /**
  * The internal topics in which the coordinators keep their state. Controllers, brokers and clients
- * all need these facts; the state machines are in the room `coordinators`.
+ * all need these facts; the state machines are in the module `coordinators`.
  */
 import { INT32_MIN } from '../base/index.ts'
 import type { BrokerConfigName } from './configs/broker/broker-configs.ts'

@@ -1,6 +1,7 @@
 /**
- * The marks by which brokers tell the backup of erasures. Each broker has a setting of its own, with
- * an entry `TOPIC_ID:TOKEN` for each compacted topic that it has erased. Each erasure has a new token.
+ * The markers with which brokers tell the backup that they have erased records. Each broker has its
+ * own setting, with an entry `TOPIC_ID:TOKEN` for each compacted topic in which it has erased
+ * records. Each erasure has a new token.
  */
 import { configResourceTypes } from './image/configs.ts'
 import type { ConfigsImage } from './image/configs.ts'

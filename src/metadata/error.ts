@@ -1,4 +1,4 @@
-/** What is wrong with a metadata log or snapshot. */
+/** The error for an invalid metadata log or snapshot. */
 export type MetadataErrorCode =
   /** A record type or version that this software does not know: written by newer software. */
   | 'UNSUPPORTED_RECORD'

@@ -1,3 +1,4 @@
+/** The cluster's metadata as records and as an immutable image, and all configuration keys. */
 export {
   archiverCandidates,
   backupFeatureNames,

@@ -1,6 +1,7 @@
 /**
- * What the controller stores while it adds replicas to internal topics, so that the leaders and the
- * next controller know it too. Both keys are defaults of all brokers, and list names of topics.
+ * The state that the controller stores while it adds replicas to internal topics, so that the
+ * leaders and the next controller know it too. Both keys are cluster-wide broker settings, and list
+ * topic names.
  */
 import type { ConfigsImage } from './image/configs.ts'
 

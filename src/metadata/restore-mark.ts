@@ -1,7 +1,8 @@
 /**
- * The setting that a topic has while it is being restored from a backup. The topic is created with
- * it, and its removal hands the topic over to clients. Until then they see it as missing, its
- * leaders take only archived batches, and neither retention nor the cleaner touches it.
+ * The setting that marks a topic while it is being restored from a backup. The topic is created
+ * with this setting, and becomes visible to clients when the setting is removed. Until then, the
+ * topic's leaders accept only batches from the backup, and neither retention nor the cleaner
+ * touches the topic.
  */
 import type { MetadataImage } from './image/image.ts'
 

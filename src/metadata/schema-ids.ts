@@ -1,7 +1,8 @@
 /**
- * What the cluster remembers of the schema registry's ids, so that they outlive the topic `_schemas`.
- * It is a dynamic broker setting, because Apache Kafka's controllers store those whatever their name.
- * Each broker has its own value, so that a slow one cannot overwrite a higher value of another.
+ * The schema registry's reserved ids, which the cluster's metadata stores so that they outlive the
+ * topic `_schemas`. They are a dynamic broker setting, because Apache Kafka's controllers store
+ * broker settings with any name. Each broker has its own value, so that a slow broker cannot
+ * overwrite another broker's higher value.
  */
 import { configResourceTypes } from './image/configs.ts'
 import type { ConfigsImage } from './image/configs.ts'

@@ -1,6 +1,7 @@
 /**
- * Topics that Highwater cannot serve without losing or exposing records. Its own controller creates
- * none, but another one may, and a log dir may bring them.
+ * Finds topics that Highwater cannot serve without losing or exposing records. Highwater's
+ * controller never creates such a topic, but Apache Kafka's controller may, and an existing log dir
+ * may contain one.
  */
 import { topicConfig } from './configs/topic/topic-configs.ts'
 import { parseConfig } from './configs/value.ts'

@@ -1,6 +1,6 @@
 /**
- * The language in which configuration keys are declared. From a declaration come the type that code
- * sees, the check of a value, and the row of DescribeConfigs.
+ * The functions and types with which configuration keys are declared. A declaration determines the
+ * key's TypeScript type, the validation of its values, and its entry in DescribeConfigs.
  */
 
 /** Kafka's ConfigDef.Type. */

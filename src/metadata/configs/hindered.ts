@@ -1,6 +1,7 @@
 /**
- * Finds values that cannot take effect because of other settings, such as a size limit below the size
- * of a segment. They are accepted, as in Apache Kafka, and count as soon as the others allow it.
+ * Finds values that cannot take effect because of other settings, such as a size limit below the
+ * size of a segment. Such values are accepted, as in Apache Kafka, and take effect as soon as the
+ * other settings allow it.
  */
 import type { BrokerSettings } from './broker-settings.ts'
 import { synonymsOfTopicKey } from './synonyms.ts'

@@ -1,4 +1,4 @@
-/** Finds the values that are set through the cluster and change nothing, and says so. */
+/** Finds dynamic settings that have no effect, and builds the warnings about them. */
 import { closestKey } from '../../base/index.ts'
 import { brokerConfig, brokerConfigNames } from './broker/broker-configs.ts'
 import { listenerOf, withoutListenerPrefix } from './broker/listener-keys.ts'

@@ -1,4 +1,4 @@
-/** How many copies a partition gets, and how many must be in sync, where no setting says so. */
+/** The defaults of the replication factor and of `min.insync.replicas`. */
 import { replicationFactorOf } from '../image/partition.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import type { BrokerSettings } from './broker-settings.ts'

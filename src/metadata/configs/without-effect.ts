@@ -1,6 +1,6 @@
 /**
  * The keys that are parsed and checked but change nothing, each with the reason. Descriptions,
- * responses, the log and `doctor` all take their words from here. Remove a key when you implement
+ * responses, the log and `doctor` all take their messages from here. Remove a key when you implement
  * it; a test compares this list with the code.
  */
 import { brokerConfig } from './broker/broker-configs.ts'

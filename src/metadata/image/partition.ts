@@ -79,7 +79,7 @@ export const directoryIds = {
   SLOW: 'highwater-slow-disk-AA',
 } as const
 
-/** Why a replica has stepped aside: it has left the ISR because its disk held up the others. */
+/** The disk problem for which a replica has left the ISR, so as not to delay the other replicas. */
 export type AsideCause = 'full' | 'hanging' | 'slow'
 
 const ASIDE_CAUSES = new Map<Uuid | undefined, AsideCause>([
@@ -88,7 +88,10 @@ const ASIDE_CAUSES = new Map<Uuid | undefined, AsideCause>([
   [directoryIds.SLOW, 'slow'],
 ])
 
-/** Null unless the broker's replica has stepped aside. `full` shows only while it leaves the ISR. */
+/**
+ * Null unless the broker's replica has left the ISR because of its disk. `full` shows only while it
+ * leaves the ISR.
+ */
 export function asideCauseOf(
   { replicas, directories }: Pick<PartitionImage, 'replicas' | 'directories'>,
   brokerId: number,
@@ -100,14 +103,18 @@ export function asideCauseOfDirectory(directoryId: Uuid | undefined): AsideCause
   return ASIDE_CAUSES.get(directoryId) ?? null
 }
 
-/** How many replicas must stay in sync when one steps aside. Speed is not worth the second copy. */
+/**
+ * How many replicas must stay in sync when a replica leaves the ISR because of its disk. A disk
+ * that is merely slow does not justify running on a single copy.
+ */
 export function replicasToRemain(cause: AsideCause, minInsyncReplicas: number): number {
   return Math.max(minInsyncReplicas, cause === 'slow' ? 2 : 1)
 }
 
 /**
- * True if this broker leads, and could step aside for a hanging disk only after another replica has
- * caught up. That one cannot read from a hanging disk, so another in-sync replica should lead.
+ * True if this broker leads, and could leave the ISR for a hanging disk only after another replica
+ * has caught up. That replica cannot read from a hanging disk, so another in-sync replica should
+ * lead.
  */
 export function blocksCatchingUp(
   { leader, isr, replicas }: PartitionImage,

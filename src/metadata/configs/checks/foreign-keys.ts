@@ -1,7 +1,7 @@
 /**
  * Keys that real configurations contain and Highwater does not have, and what a node does about
- * each. Keys that are neither here nor Highwater's are ignored, as in Apache Kafka, unless they
- * are slips (`slips.ts`).
+ * each. Any other unknown key is ignored, as in Apache Kafka, unless it is a dangerous misspelling
+ * (`slips.ts`).
  */
 export type ForeignKey =
   /** The feature does not exist here, or was removed from Apache Kafka. */

@@ -1,4 +1,7 @@
-/** Recognizes a misspelled key whose default would lose or misplace records, or let somebody in. */
+/**
+ * Recognizes dangerous misspellings of keys: those where falling back to the intended key's default
+ * would lose or misplace records, or allow unauthorized access.
+ */
 import { closestKey } from '../../../base/index.ts'
 import { brokerConfigNames } from '../broker/broker-configs.ts'
 import { isWithoutEffect } from '../without-effect.ts'
