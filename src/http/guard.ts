@@ -1,5 +1,5 @@
 /**
- * Finds out who sent a request, and lets only those pass who may use the port.
+ * Authenticates each HTTP request, and rejects callers who may not use the port.
  * docs/operations/security/http.md has these rules as a table.
  */
 import { isLoopback, LogLimiter, sleep } from '../io/index.ts'

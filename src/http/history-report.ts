@@ -1,4 +1,7 @@
-/** What a node remembers of the last hour. `server/history` records it, and `client/http` joins the nodes. */
+/**
+ * The types of a node's one-hour history. `server/history` records it, and `client/http` merges the
+ * histories of all nodes.
+ */
 
 /** Slot `n` is the moment `n * stepMs` since 1970, so all nodes sample at the same time. */
 interface Sampled {

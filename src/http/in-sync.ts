@@ -1,6 +1,6 @@
 /**
- * The answer of `/health/in-sync`: has this start of the node caught up, so that another node may
- * stop? Anybody may ask, so a reason counts replicas and names no topic.
+ * The response of `/health/in-sync`: has this node caught up since it started, so that another node
+ * may be stopped? The route needs no login, so its reasons count replicas and name no topic.
  */
 import { unsupportedTopicReason } from '../metadata/index.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'

@@ -1,4 +1,4 @@
-/** Finds out who sent an HTTP request, for every port of a node that speaks HTTP. */
+/** Authenticates HTTP requests, on every port of a node that speaks HTTP. */
 import { isLoopback } from '../io/index.ts'
 import type { HttpPeer } from '../io/index.ts'
 import { anonymousSession } from '../security/index.ts'

@@ -1,4 +1,4 @@
-/** The scrape: all metrics in Prometheus's text format 0.0.4. */
+/** Renders all metrics for a scrape, in Prometheus's text format 0.0.4. */
 import { assert } from '../base/index.ts'
 import type { Clock, Metric, Metrics, Sample } from '../io/index.ts'
 import { inTurns } from './reporting.ts'

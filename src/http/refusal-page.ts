@@ -1,4 +1,4 @@
-/** A person who opens the console in a browser and is refused reads a page. Programs keep getting JSON. */
+/** The HTML page that a browser gets when the console refuses a request. Other clients get JSON. */
 import { escapeHidden, unicodeEscape } from '../base/index.ts'
 import { isConsolePath } from './access.ts'
 

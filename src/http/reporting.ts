@@ -1,4 +1,7 @@
-/** Builds the answers of `reports.ts` from the node's parts, without what the visitor may not see. */
+/**
+ * Builds the responses of `reports.ts` from the node's state, and omits what the caller is not
+ * authorized to see.
+ */
 import manifest from '../../package.json' with { type: 'json' }
 import { TimeSlice, openFilesMax } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'

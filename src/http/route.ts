@@ -1,4 +1,4 @@
-/** What an entry of `routes.ts` consists of, and what its answer may use. */
+/** The type of an entry in `routes.ts`, and the parts of the node that a route may use. */
 import type { Clock, Metrics } from '../io/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'

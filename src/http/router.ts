@@ -1,4 +1,7 @@
-/** Finds the route of a request that the guard has let in, checks its `who`, and calls it. */
+/**
+ * Finds the route of a request that has passed `guard.ts`, checks that the caller may use the route
+ * (its `who`), and calls the route.
+ */
 import { Hono } from 'hono'
 import { isConsolePath, refusalOf, whyForeign, whyNoChanges, whyNoMessages } from './access.ts'
 import type { HttpCaller, AuthenticatedHttpHandler } from './access.ts'

@@ -1,6 +1,6 @@
 /**
- * Notes when the ends of one log pass one record. It polls for a short while, so the write path
- * needs no hooks for the console.
+ * Records when a log's end offset, high watermark and durable (flushed) end each pass one given
+ * record. It polls for a short while, so the write path needs no hooks for the console.
  */
 import { machineMs } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'

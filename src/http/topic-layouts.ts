@@ -1,4 +1,7 @@
-/** All topics in one answer. Over Kafka's protocol, a thousand topics cost the console sixty requests. */
+/**
+ * Describes all topics in one HTTP response. Over Kafka's protocol, a thousand topics cost the
+ * console sixty requests.
+ */
 import { COORDINATOR_TOPICS, defaultMinIsrOfTopic } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
