@@ -1,4 +1,7 @@
-/** docs/guides/schema-registry.md states these, and `src/formats/format.ts` has two more. */
+/**
+ * The registry's limits. docs/guides/schema-registry.md documents them, and `src/formats/format.ts`
+ * has two more.
+ */
 
 /** A record in the topic. It fits a batch of Kafka's default size. */
 export const RECORD_BYTES_MAX = 1_000_000

@@ -1,4 +1,4 @@
-/** What a route is, and what it may use while it answers. */
+/** The type of a registry route, and the context in which a route handles a request. */
 import { notImplemented, Refusal } from '../errors.ts'
 import type { Examiner } from '../inspection/examiner.ts'
 import type { Operation } from '../../security/acls/index.ts'

@@ -1,4 +1,7 @@
-/** Who gets in: the login, and the defence against web pages in the browser of somebody nearby. */
+/**
+ * Authenticates the registry's requests, and rejects requests that a foreign web page makes from a
+ * user's browser.
+ */
 import { isFromBrowser, isPrivate, logIn, httpCallerOf, whyForeignHost } from '../../http/index.ts'
 import type { HostRules, Users, HttpCaller } from '../../http/index.ts'
 import { isLoopback, LogLimiter, sleep } from '../../io/index.ts'

@@ -1,4 +1,7 @@
-/** Checks what a request brings, once, where it enters. Every function throws Refusal. Pure. */
+/**
+ * Validates a request's input once, where it enters the registry. The functions throw `Refusal` for
+ * invalid input. Pure.
+ */
 import * as v from 'valibot'
 import { INT32_MAX } from '../../base/index.ts'
 import { MODES } from '../decisions/settings.ts'

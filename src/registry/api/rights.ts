@@ -1,4 +1,4 @@
-/** Who may do what with a subject. Kafka has no ACLs for subjects, so those of a topic count. Pure. */
+/** Authorizes operations on subjects. Kafka has no ACLs for subjects, so topic ACLs apply. Pure. */
 import { seesSubject, topicOfSubject } from '../../http/index.ts'
 import type { HttpCaller } from '../../http/index.ts'
 import type { Operation } from '../../security/acls/index.ts'

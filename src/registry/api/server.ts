@@ -1,4 +1,7 @@
-/** Takes a request from the door to its route, and makes the response. */
+/**
+ * Handles one registry request: authenticates it (`door.ts`), calls its route, and builds the
+ * response.
+ */
 import type { HttpCaller } from '../../http/index.ts'
 import { TimeSlice, LogLimiter } from '../../io/index.ts'
 import type { Io, PlainHandler, PlainRequest, PlainResponse } from '../../io/index.ts'

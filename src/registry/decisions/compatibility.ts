@@ -1,4 +1,7 @@
-/** Which versions a new schema must agree with, in which direction, and the words of a refusal. */
+/**
+ * Determines with which versions a new schema must be compatible, and in which direction. Also
+ * builds the error message for an incompatible schema.
+ */
 import type { Direction, Incompatibility } from '../../formats/index.ts'
 import type { Examiner } from '../inspection/examiner.ts'
 import { propertyOf } from '../store/metadata.ts'

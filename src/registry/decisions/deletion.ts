@@ -1,6 +1,6 @@
 /**
- * Soft and permanent deletion. A soft-deleted version leaves its subject, and its id still resolves.
- * Only such a version can be deleted permanently. Pure.
+ * Soft and permanent deletion. A soft-deleted version is hidden from its subject, but its id still
+ * resolves. Only such a version can be deleted permanently. Pure.
  */
 import { counted } from '../../base/index.ts'
 import type { DraftRecord } from '../../coordinators/runtime/index.ts'

@@ -1,13 +1,15 @@
 /**
- * An id never means two schemas, because clients remember ids and records carry them. Three things
- * could bring an old one back. A record of our own, the mark, guards against the first two. Pure.
+ * Allocates schema ids. An id must never mean two schemas, because clients cache ids and records
+ * carry them. Three things could cause an id to be reused. A Highwater-specific record in
+ * `_schemas`, the mark, guards against the first two. Pure.
  *
  * - Compaction removes permanently deleted versions. The mark keeps the highest id.
- * - A restore forgets the ids after its point. The mark shows that the topic has had another
- *   lineage. Ids then leap to where the clock says that neither that lineage nor another restore
- *   of it has come.
- * - Deleting the topic takes the mark along. The cluster's metadata stays, and has the ids that were
- *   reserved: `store/reserved-ids.ts`.
+ * - A restore loses the ids that were allocated after its restore point. The lineage in the mark
+ *   then differs from the topic's lineage. The next id skips ahead by 100,000, plus one for each
+ *   second since the mark was written, to get past the ids of the original topic and of earlier
+ *   restores.
+ * - Deleting the topic deletes the mark too. The cluster's metadata remains, and has the reserved
+ *   ids: see `store/reserved-ids.ts`.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { DraftRecord } from '../../coordinators/runtime/index.ts'

@@ -1,4 +1,7 @@
-/** Which metadata a new version gets, and which a request finds. Pure. */
+/**
+ * Helpers for the metadata of schema versions: merges it with the configuration's defaults and
+ * overrides, and compares it. Pure.
+ */
 import { hashOf, propertyOf, VERSION_PROPERTY } from '../store/metadata.ts'
 import type { Metadata } from '../store/metadata.ts'
 import type { Config, Version } from '../store/records.ts'

@@ -1,4 +1,4 @@
-/** The configuration and the mode of a subject, or with null those of the whole registry. Pure. */
+/** The configuration and the mode of a subject. A null subject means the whole registry. Pure. */
 import { Refusal } from '../errors.ts'
 import { checkSize, recordOf } from '../store/records.ts'
 import type { Config, Level } from '../store/records.ts'

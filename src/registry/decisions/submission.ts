@@ -1,4 +1,4 @@
-/** A schema that a client has sent: how it is read, and which version of a subject it is. */
+/** Reads a schema that a client has sent, and finds the version of a subject that equals it. */
 import { invalidSchema, schemaNotFound } from '../errors.ts'
 import { missingTarget, targetOf } from '../inspection/examiner.ts'
 import type { Examiner, Text } from '../inspection/examiner.ts'

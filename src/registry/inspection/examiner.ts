@@ -1,6 +1,6 @@
 /**
- * One request's questions about schemas. It remembers the answers, so that a decision which has lost
- * a race costs next to nothing the second time.
+ * Parses and compares schemas for one request. It caches the results, so that repeating a decision
+ * after a lost race with another node costs almost nothing.
  */
 import { invalidSchema, Refusal } from '../errors.ts'
 import type { Comparison, Dependency, Incompatibility } from '../../formats/index.ts'

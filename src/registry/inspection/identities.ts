@@ -1,6 +1,7 @@
 /**
- * Remembers the identities of stored schemas, which only parsing can tell. With them a registration
- * finds its equal without a look at each version of its subject.
+ * Caches the identities of stored schemas. Equal schemas have the same identity, and computing it
+ * requires parsing. With the cache, a registration finds an equal schema without examining each
+ * version of its subject.
  */
 import type { Version } from '../store/records.ts'
 import type { Schema } from '../store/schema.ts'

@@ -1,4 +1,4 @@
-/** A state, and how far into which log it reaches. */
+/** The registry's state, together with the topic and the offset up to which it has been read. */
 import type { TimeSlice } from '../../io/index.ts'
 import { isControl, offsetEndOf, readRecords, wholeBatches } from '../../records/index.ts'
 import type { RecordView } from '../../records/index.ts'

@@ -1,6 +1,6 @@
 /**
  * Reserves ids in the cluster's metadata before they are given out. If `_schemas` is deleted, or
- * restored from an earlier point, the next topic of that name goes on above all reserved ids.
+ * restored from an earlier point, the next topic of that name continues above all reserved ids.
  */
 import { INT32_MAX, retryDelayMs } from '../../base/index.ts'
 import { contain, LogLimiter, sleep, within } from '../../io/index.ts'

@@ -1,8 +1,8 @@
 /**
- * The fold over `_schemas`. Pure.
+ * The registry's state, built by applying the records of `_schemas` in order. Pure.
  *
- * Any client with the right may write to that topic, and so may another registry. So no record is
- * an error. As under compaction, the last record of a key counts.
+ * Any client with permission may write to that topic, and so may another registry. So no record
+ * causes an error. As under compaction, the last record of a key wins.
  */
 import { ValiError } from 'valibot'
 import { countWhile, NO_ITEMS } from '../../base/index.ts'
@@ -87,7 +87,7 @@ export class RegistryState {
       if (keyBytes.equals(ID_MARK_KEY)) return this.#applyMark(value)
       key = readKey(keyBytes)
       if (key === null) return null
-      // Each context counts its own ids.
+      // Each context has a separate sequence of ids.
       if (key.subject?.startsWith(':.')) return 'belongs to a context, and is not served'
       this.#noteSpelling(key, keyBytes, value !== null)
       return this.#applyKnown(key, value)

@@ -1,9 +1,11 @@
 /**
- * Keeps a node's state level with `_schemas`, and stores its decisions there.
+ * Keeps a node's registry state up to date with `_schemas`, and appends the node's decisions to
+ * that topic.
  *
  * Every node decides for itself. The partition's leader appends a decision only if nothing was
- * appended since the state that it was made on (AppendAtEnd). A node that loses reads what has won,
- * and decides again. So two nodes cannot give out one id, and no foreign record is overlooked.
+ * appended since the state that it was made on (AppendAtEnd). A node that loses this race reads the
+ * winner's records, and decides again. So two nodes cannot give out one id, and no foreign record
+ * is overlooked.
  *
  * The state holds only committed records. Nothing runs between requests.
  */

@@ -1,4 +1,7 @@
-/** Creates `_schemas`, and refuses one that could not keep the registry's promises. */
+/**
+ * Creates `_schemas`, and rejects an existing `_schemas` topic that could not keep the registry's
+ * guarantees.
+ */
 import type { Uuid } from '../../base/index.ts'
 import type { AppendAtEndClient } from '../../partition-leader/index.ts'
 import { resolveTopicConfig, SCHEMAS_TOPIC } from '../../metadata/index.ts'
