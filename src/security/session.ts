@@ -1,4 +1,7 @@
-/** How a principal was proven. `envelope`: a broker vouches for the client whose request it forwards, or for the user of its console. */
+/**
+ * How a principal was authenticated. `envelope`: a broker asserts the principal of a client whose
+ * request it forwards, or of its console's user.
+ */
 export type AuthMethod =
   | 'none'
   | 'certificate'

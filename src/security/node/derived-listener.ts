@@ -1,6 +1,7 @@
 /**
- * The controller listener that `cluster.join` derives from the inter-broker listener, its model.
- * The configuration copies the model's static keys. This file makes it follow the dynamic ones.
+ * Applies dynamic security settings to the controller listener that `cluster.join` derives from the
+ * inter-broker listener (the "model"). The configuration code copies the model's static keys. This
+ * file makes the derived listener follow the model's dynamic keys too.
  */
 import { configSources, listenerPrefix } from '../../metadata/index.ts'
 import type { BrokerSettings, Listener } from '../../metadata/index.ts'

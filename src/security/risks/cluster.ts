@@ -1,4 +1,4 @@
-/** Applies the checks to what a client can learn about any Kafka broker. */
+/** Runs the security checks on the information that a client can get from any Kafka broker. */
 import { isoTime } from '../../base/index.ts'
 import { BrokerSettings, planListeners } from '../../metadata/index.ts'
 import { imageOf } from '../acls/acl.ts'

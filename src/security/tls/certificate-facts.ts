@@ -1,4 +1,4 @@
-/** What we need to know about a certificate, and when one may replace another. */
+/** What we need to know about a certificate, and when a new certificate may replace the current one. */
 import { X509Certificate } from 'node:crypto'
 import { subjectOf } from './subject.ts'
 

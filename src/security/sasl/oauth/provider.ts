@@ -1,4 +1,6 @@
-/** What the users of an identity provider's two endpoints, for keys and for tokens, share. */
+/**
+ * Shared code for calling an identity provider's two endpoints: the key set and the token endpoint.
+ */
 import { fileURLToPath } from 'node:url'
 import { textOfFile } from '../../../base/index.ts'
 import type { Io, WebRequest } from '../../../io/index.ts'
