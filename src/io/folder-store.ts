@@ -3,8 +3,8 @@
  * synced, and renamed.
  *
  * Nothing asks the file system on the event loop, so a mount that hangs does not stop the program.
- * A call takes as long as the file system does. Giving up on one that hangs would free no thread,
- * and each new attempt would take another from the pool that also flushes the logs.
+ * A call takes as long as the file system does. Giving up on a call that hangs would free no
+ * thread, and each new attempt would take another thread from the pool that also flushes the logs.
  */
 import { Semaphore } from '../base/index.ts'
 import { listAsync, statAsync } from './async-disk.ts'

@@ -1,3 +1,4 @@
+/** The interfaces through which all other code uses time, disk, network, randomness and telemetry. */
 export { replaceAtomically, statAsync, writeDurably, writeWholeFile } from './async-disk.ts'
 export type { AsyncDisk, AsyncFile } from './async-disk.ts'
 export { nextTurn, sleep, within, withoutJumps } from './clock.ts'

@@ -1,8 +1,10 @@
 /**
- * Work on bytes that other threads may do while the event loop is the limit.
+ * The interface for offloading CPU-heavy work on bytes to other threads while the event loop is the
+ * bottleneck.
  *
- * A pool only helps: it may turn a job down, or end it without a result. The caller then does the
- * work on the loop, as it does where there is no pool. A job sees a copy of its bytes and no state.
+ * A pool is only an optimization: it may reject a job, or end a job without a result. The caller
+ * then does the work on the event loop, as it does without a pool. A job sees a copy of its bytes
+ * and no other state.
  */
 
 /** The most numbers in the result of a job. */

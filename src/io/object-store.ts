@@ -2,9 +2,9 @@
  * A place for backups: an S3 bucket, or a folder. It stores whole objects under keys such as
  * `a/b/c`, which hold only ASCII letters, digits, `.`, `_`, `-` and `/`.
  *
- * Callers never give one key two contents, so no call needs a condition, and each may be repeated.
- * A call makes one attempt, and ends in bounded time, unless a folder's file system hangs. If it
- * rejects, it may still have had its effect, or have it later.
+ * Callers never write different contents under the same key, so no call needs to be conditional,
+ * and every call may be retried. A call makes one attempt, and ends in bounded time, unless a
+ * folder's file system hangs. If it rejects, it may still have had its effect, or have it later.
  * Every failure is a {@link StoreError}.
  */
 export interface ObjectStore {

@@ -1,14 +1,15 @@
 /**
- * One writer for a directory. The kernel's lock on `.lock` keeps a second one out, unless somebody
- * removes that file, or a mount does not pass locks on. Then the later process wins:
+ * Ensures that a directory has one writer. The kernel's lock on `.lock` keeps a second process out,
+ * unless somebody removes that file, or a mount does not pass locks on. Then the later process
+ * wins:
  *
- * - Whoever gets the lock writes its stamp. If an earlier holder may still run, it waits for the end
+ * - A new holder writes its id to a stamp file. If an earlier holder may still run, it waits for the end
  *   of that holder's lease before it reads anything.
  * - A check that finds `.lock` and the stamp unchanged gives a lease, counted from the check's start.
  * - A change begins only under a lease, and a flush succeeds only under one (`fenced-disk.ts`).
  *
  * So the later process finds all that the earlier one has flushed. But no check can stop the write
- * of a process that is suspended between the two.
+ * of a process that is suspended between its check and its write.
  */
 import { DiskError } from '../disk.ts'
 import type { Disk } from '../disk.ts'

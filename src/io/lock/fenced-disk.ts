@@ -1,4 +1,7 @@
-/** The disk of a locked directory, which changes and flushes it only under a lease (`dir-lock.ts`). */
+/**
+ * A disk wrapper that writes to and flushes a locked directory only while the process holds the
+ * lease (`dir-lock.ts`).
+ */
 import type { DirectFile, Disk, DiskFile, OpenMode } from '../disk.ts'
 import { ForwardingDisk, ForwardingFile } from '../forwarding-disk.ts'
 

@@ -1,9 +1,9 @@
 /**
  * {@link Instrumentation} on the OpenTelemetry SDK that the program has registered.
  *
- * Only types come from `@opentelemetry/api`. An import of it would fail in a bundler where it is
- * absent, and a computed one in a bundle that contains it. All copies of version 1 in a process find
- * each other through the two symbols below, and so does this file.
+ * Only types come from `@opentelemetry/api`. A static import would fail in a bundler if the package
+ * is absent, and a computed import would fail in a bundle that contains the package. All copies of
+ * version 1 in a process find each other through the two symbols below, and so does this file.
  */
 import type * as Api from '@opentelemetry/api'
 import type {

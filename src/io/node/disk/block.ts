@@ -1,4 +1,4 @@
-/** Holds up this thread for a few milliseconds. The fake timers of test runners do not affect it. */
+/** Blocks this thread for a few milliseconds. The fake timers of test runners do not affect it. */
 export function block(delayMs: number): void {
   try {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs)

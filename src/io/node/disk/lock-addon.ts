@@ -1,6 +1,7 @@
 /**
- * A lock that belongs to its descriptor. It stays when the process closes another descriptor of the
- * file, as a program does that copies the folder of its log.
+ * A file lock, taken through a native addon, that belongs to its descriptor. The lock stays when
+ * the process closes another descriptor of the file, as a program does that copies the folder of
+ * its log.
  *
  * On Linux it is a lock of the open file description (fcntl's F_OFD_SETLK) on the whole file, which
  * conflicts with the POSIX locks that Java and SQLite take. On macOS it is flock, which conflicts

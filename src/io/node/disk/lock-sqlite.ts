@@ -5,7 +5,7 @@
  *
  * On Unix that is a POSIX lock, which the kernel drops when the process closes *any* descriptor of
  * the file. So on Linux it takes a second lock, which belongs to its descriptor (`flock.ts`). Only
- * others who lock without the addon see that one.
+ * other processes that lock without the addon see this second lock.
  */
 import type * as Sqlite from 'node:sqlite'
 import { DiskError } from '../../disk.ts'

@@ -3,7 +3,8 @@
  * the same file, so each keeps the other out, also from another container.
  *
  * Node has no file locks of its own. The lock is taken by an addon (`lock-addon.ts`), or by SQLite
- * where that is missing, as in a bundle and on Deno (`lock-sqlite.ts`). The two keep each other out.
+ * where the addon is missing, as in a bundle and on Deno (`lock-sqlite.ts`). The two kinds of lock
+ * exclude each other.
  */
 import { closeSync, existsSync, fchmodSync, fchownSync, openSync, stat, statSync } from 'node:fs'
 import { dirname } from 'node:path'

@@ -1,5 +1,5 @@
 /**
- * Opens files so that, on Linux, reading one that we write does not update its access time. That
+ * Opens files so that, on Linux, reading a file that we write does not update its access time. That
  * update waits while the file system commits its journal, so on a slow disk even a read from the
  * page cache would block the event loop.
  */

@@ -1,4 +1,7 @@
-/** The part of the real disk with which a client reads its key stores. Its bundle needs no more. */
+/**
+ * The part of the real disk with which a client reads its key stores. A client's bundle needs no
+ * other disk code.
+ */
 import { statSync } from 'node:fs'
 import type { Dirent, Stats } from 'node:fs'
 import type { Disk, FileStat } from '../../disk.ts'

@@ -1,6 +1,7 @@
 /**
- * The file `highwater.holder`. A check reads it anew, because a shared folder or FUSE may answer
- * `stat` from a cache for a second or more. It is never flushed: a power cut ends its holder too.
+ * The stamp file `highwater.holder`, which identifies the holder of a directory's lock. Each check
+ * reads the file again, because a shared folder or FUSE may answer `stat` from a cache for a second
+ * or more. The file is never flushed: a power cut ends the lock's holder too.
  */
 import {
   close,

@@ -1,5 +1,6 @@
 /**
- * The memory that the loop shares with one thread: a ring of jobs, which are taken in order.
+ * The memory that the event loop shares with one worker thread: a ring of jobs, which are taken in
+ * order.
  *
  * Jobs are numbered from 0. The loop alone counts up `ADDED`, after it has written a job. A job
  * belongs to the side that counts `TAKEN` past it. The thread alone moves `DONE` past its job, after

@@ -1,6 +1,7 @@
 /**
- * How much a socket gets in one write. It reports only the end of a write, so a slow reader of a
- * long one would seem to stand still. But a fast reader gets a quarter more from long writes.
+ * Chooses how many bytes a socket gets in one write. A socket reports only the end of a write, so a
+ * slow reader would seem stalled during a long write. But a fast reader gets a quarter more
+ * throughput from long writes.
  */
 
 const BYTES_MIN = 256 * 1024

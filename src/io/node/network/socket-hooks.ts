@@ -1,4 +1,7 @@
-/** The private hooks of Node's sockets. `base/private-hooks.ts` has the others, and the rules for all. */
+/**
+ * The private hooks of Node's sockets. `base/private-hooks.ts` has the other hooks, and the rules
+ * for all hooks.
+ */
 import type { OnReadOpts, Socket, SocketConstructorOpts } from 'node:net'
 import { allowsPrivateHooks } from '../../../base/index.ts'
 

@@ -1,7 +1,7 @@
 /**
  * Tells a client why its certificate is refused. OpenSSL would send that alert itself, but Node lets
  * it accept every certificate, judges only after the handshake, and has no call that sends an alert.
- * Without one, clients take the closed connection for an outage and retry until they time out.
+ * Without an alert, clients take the closed connection for an outage and retry until they time out.
  *
  * So this writes the alert's record to the TCP socket. It must happen in the `secureConnection`
  * event, and the TLS socket must be destroyed there: OpenSSL's last handshake messages are then

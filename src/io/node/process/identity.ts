@@ -1,4 +1,4 @@
-/** What tells this process from others, and a directory from its copies. */
+/** Identifiers that distinguish this process from other processes, and a directory from its copies. */
 import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { diskError } from '../errors.ts'

@@ -1,5 +1,5 @@
 /**
- * Finds out whether a store does what a backup needs, before it is trusted with one. A server that
+ * Finds out whether a store does what a backup needs, before a backup is written to it. A server that
  * takes every write may still answer a range wrongly, and that would show on the day of the restore.
  */
 import type { Entropy } from '../../entropy.ts'

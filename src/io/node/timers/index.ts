@@ -1,6 +1,7 @@
 /**
- * The real event loop, whatever fake timers a program's test installs, before or after the import.
- * Genuine functions are saved at import. For a faked one there is another way, which no library replaces.
+ * Real timers, which work even if a program's tests install fake timers, before or after this file
+ * is imported. The genuine timer functions are saved at import. If a function is already faked by
+ * then, this file uses an alternative that no library replaces.
  */
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { Timer } from '../../clock.ts'
