@@ -1,6 +1,7 @@
 /**
- * A file lock and its stamp. The stamp belongs to the directory without being one of its files, and
- * no injected fault hits a check: the real one ignores a disk that cannot tell.
+ * A simulated file lock and its stamp, which identifies the holder (`io/lock/dir-lock.ts`). The
+ * stamp belongs to the directory without being one of its files. No injected fault affects a check
+ * of the stamp, because the real check ignores disk errors.
  */
 import { DiskError } from '../../io/index.ts'
 import type { FileLock, Stamp } from '../../io/index.ts'

@@ -6,9 +6,9 @@
  * not make its own name durable either.
  *
  * A power cut keeps or loses each unsynced change as a whole. The seed picks one of two models.
- * Either a prefix of the changes survives, as in ext4's journal. Or any subset survives in which
- * each change has those that it depends on: earlier changes of the same name or file, and for a
- * move, the creation of its directories.
+ * Either a prefix of the changes survives, as in ext4's journal. Or any subset survives that
+ * includes, for each change, the changes that it depends on: earlier changes of the same name or
+ * file, and for a move, the creation of its directories.
  */
 import type { Prng } from '../../base/index.ts'
 import { FileImage } from './file-image.ts'

@@ -1,6 +1,6 @@
 /**
  * Tells what a power cut could undo. A test that cuts the power needs a lucky seed to show that a
- * flush is missing. One that asks here shows it with any seed.
+ * flush is missing. A test that uses this file shows it with any seed.
  */
 import type { DiskOperation } from './disk-faults.ts'
 import type { DirectoryNode } from './names.ts'

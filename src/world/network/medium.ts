@@ -1,4 +1,7 @@
-/** What lies between two machines, as the parts of a connection see it. `network.ts` implements it. */
+/**
+ * The interface through which a simulated connection uses the network between two machines.
+ * `network.ts` implements it.
+ */
 import type { Prng } from '../../base/index.ts'
 import type { Host, Timeline } from '../core/timeline.ts'
 
