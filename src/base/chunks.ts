@@ -1,4 +1,4 @@
-/** The same bytes in chunks of exactly this size, but for the last. */
+/** Yields the same bytes in chunks of exactly this size. Only the last chunk may be shorter. */
 export async function* inChunksOf(
   chunkBytes: number,
   chunks: AsyncIterable<Buffer>,

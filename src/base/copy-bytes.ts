@@ -1,5 +1,5 @@
 /**
- * Copies all of `source` into `target`, which must have the room. Use it where either may be shared
+ * Copies all of `source` into `target`, which must be large enough. Use it where either may be shared
  * between threads: there `set` and `copy` move one byte at a time, unless both are aligned alike.
  */
 export function copyBytes(source: Uint8Array, target: Buffer, targetStart = 0): void {

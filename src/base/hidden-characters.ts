@@ -1,8 +1,8 @@
 /**
- * Names and messages are other people's text. Some characters show nothing, or act on what is around
- * them: U+001B commands a terminal, U+202E reverses a line, and U+200B makes two names look the same.
- * The command line, the log and the console's page escape them by this one rule. Imports nothing, so
- * a browser can load it too.
+ * Escapes invisible and control characters in untrusted text, such as names and messages. U+001B
+ * starts a terminal escape sequence, U+202E reverses a line, and U+200B makes two names look the
+ * same. The command line, the log and the console's page escape them by this one rule. Imports
+ * nothing, so a browser can load it too.
  */
 
 const HIDDEN = /[\p{Cc}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\uFFF9-\uFFFB]/gu

@@ -1,3 +1,4 @@
+/** Small utilities that all other modules may use. */
 export { assert, AssertionError, describeBug, present, unreachable } from './assert.ts'
 export { retryDelayMs } from './backoff.ts'
 export { BufferPool, POOLED_BYTES_MIN } from './buffer-pool.ts'

@@ -1,4 +1,7 @@
-/** Compares, searches, cuts and sorts lists, and keeps small those that a node has for each of its partitions. */
+/**
+ * Helpers that compare, search, split and sort lists, and that reduce the memory of the lists which
+ * a node keeps for each partition.
+ */
 
 /** The empty list that everybody shares. */
 export const NO_ITEMS: readonly never[] = []

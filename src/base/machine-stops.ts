@@ -1,6 +1,7 @@
 /**
- * How a state machine stores that it has stopped, for the commands, the console and a broker's
- * metrics. The format is a public promise. No state depends on it.
+ * The format of the records in which a state machine reports that it has stopped. The commands, the
+ * console and a broker's metrics read them. The format is a public promise. The records do not
+ * affect the machine's state.
  */
 
 export interface MachineStop {

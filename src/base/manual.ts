@@ -1,4 +1,7 @@
-/** The manual is part of the package and of the image, so a message can say where a page lies. */
+/**
+ * Locates pages of the manual, which ships in the package and in the image, so that messages can
+ * refer to them.
+ */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { moduleUrl } from './packages.ts'

@@ -1,4 +1,4 @@
-/** The one check by which each call of each library refuses the options that it does not know. */
+/** The check with which all library calls reject unknown options. */
 import { closestKey } from './closest-key.ts'
 
 /** The names of options. The type checker keeps such a list complete. */

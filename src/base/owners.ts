@@ -1,6 +1,7 @@
 /**
- * The topics of replicated logs and job queues, which are their owners, and the settings by which
- * clients and brokers recognize them. Topics have no labels, so names only give candidates.
+ * Recognizes the topics that belong to a replicated log or a job queue (their "owner"). Kafka's
+ * topics have no labels, so a name only makes a topic a candidate. Clients and brokers confirm it
+ * by the topic's settings.
  */
 import { DELAYED_SUFFIX, queueTopicsByRole } from './job-queues.ts'
 

@@ -1,4 +1,4 @@
-/** Where the package's files are that no module imports: the entries of its worker threads. */
+/** Locates the package's files that no module imports: the entry points of its worker threads. */
 import { moduleUrl } from './packages.ts'
 
 /** The name of each entry in `dist/`, and its source. The build reads this list too. */

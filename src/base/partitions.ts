@@ -1,4 +1,4 @@
-/** How every room names a partition, and orders and groups lists of them. */
+/** How all modules identify a partition, and sort and group lists of partitions. */
 import type { Uuid } from './uuid.ts'
 
 export interface TopicPartition {

@@ -1,11 +1,11 @@
 /**
- * The uses of parts of Node.js that its manual does not promise. A node works without them, and
+ * Private hooks: uses of undocumented internals of Node.js. A node works without them, and
  * docs/internals/private-hooks.md says what each gains.
  *
- * That a hook is there does not show that it is safe: Bun has a socket's descriptor too, but closes
- * it without asking. So each hook first checks {@link allowsPrivateHooks}, and then that it is there.
- * If not, it changes nothing and returns null or false, and its caller takes the public way. Those
- * of sockets are in `io/node/network/socket-hooks.ts`.
+ * An internal may exist and still be unsafe to use: Bun has a socket's descriptor too, but closes
+ * it without asking. So each hook first checks {@link allowsPrivateHooks}, and then that the
+ * internal exists. If either check fails, the hook changes nothing and returns null or false, and
+ * its caller uses the public API. The hooks of sockets are in `io/node/network/socket-hooks.ts`.
  */
 import type { Transform } from 'node:stream'
 

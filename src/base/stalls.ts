@@ -1,4 +1,7 @@
-/** Disks and commits that stand still, in the same words for the log, the commands and the console. */
+/**
+ * Describes degraded disks and stalled commits, in the same words for the log, the commands and the
+ * console.
+ */
 import { formatAgo } from './readable.ts'
 
 export type DiskState = 'ok' | 'slow' | 'hanging'

@@ -1,7 +1,7 @@
 /**
  * Translates the patterns that Apache Kafka gives to java.util.regex: those of a node's own settings,
- * and of its scripts. They may look around and refer back, which RE2 cannot, so they become a
- * RegExp. That backtracks: a client's pattern belongs to `re2.ts`.
+ * and of its scripts. They may use lookaround and backreferences, which RE2 lacks, so they become a
+ * RegExp. A RegExp backtracks, so a client's pattern must go to `re2.ts` instead.
  */
 
 /** Completes "wanted …" in a refusal. */

@@ -1,4 +1,4 @@
-/** Reads the parts of RE2's syntax that match one character, or a place between two. */
+/** Reads the parts of RE2's syntax that match one character, or a position between two characters. */
 import { asciiClass, CharClass, ignoringCase, unicodeClass } from './char-class.ts'
 import type { CharTest } from './char-class.ts'
 

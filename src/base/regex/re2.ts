@@ -1,6 +1,6 @@
 /**
  * The engine for every pattern that a client sends. It matches whole texts against RE2's syntax
- * (github.com/google/re2/wiki/Syntax), as RE2/J does in Apache Kafka. It follows all ways through
+ * (github.com/google/re2/wiki/Syntax), as RE2/J does in Apache Kafka. It follows all paths through
  * the pattern at once, so its time is linear in the text.
  *
  * The package re2js (2.12.0) offers no limit that is low enough for an event loop, and counts no
