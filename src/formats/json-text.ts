@@ -1,6 +1,6 @@
 /**
- * JSON as the text of a schema needs it. `JSON.parse` rounds large numbers, moves keys such as "1"
- * to the front, and knows no comments. Here a number keeps its digits and an object is a `Map`.
+ * A JSON parser for the text of schemas. `JSON.parse` rounds large numbers, moves keys such as "1"
+ * to the front, and rejects comments. Here a number keeps its digits and an object is a `Map`.
  */
 import { createScanner, printParseErrorCode, visit } from 'jsonc-parser'
 

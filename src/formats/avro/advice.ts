@@ -1,4 +1,7 @@
-/** Tells the author of a new schema where it breaks, why, and which change of it would pass. */
+/**
+ * Tells the author of a new schema where it is incompatible, why, and which change would make it
+ * compatible.
+ */
 import type { Direction, Incompatibility } from '../format.ts'
 import { printJson } from '../json-text.ts'
 import type { FieldMismatch, Findings, Mismatch, TypeMismatch } from './compare.ts'

@@ -1,7 +1,8 @@
 /**
  * Finds what keeps a reader's schema from reading a writer's data. The verdict is that of Apache
  * Avro's `SchemaCompatibility`, except that a number must keep its unit. Where that class only says
- * that no branch of a union fits, this goes on into the branch that was meant, and names the cause.
+ * that no branch of a union fits, this code descends into the branch that the author probably
+ * meant, and names the cause.
  */
 import { Effort, InvalidSchema, NESTING_MAX } from '../format.ts'
 import { absoluteAlias } from './names.ts'

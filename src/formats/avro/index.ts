@@ -1,4 +1,7 @@
-/** Avro for the registry. Apache Avro 1.12 is the judge of validity, text and compatibility. */
+/**
+ * Avro for the registry. Apache Avro 1.12 is the reference for validity, printed text and
+ * compatibility.
+ */
 import type { Format } from '../format.ts'
 import { isJsonLongerThan, printJson } from '../json-text.ts'
 import { explain } from './advice.ts'

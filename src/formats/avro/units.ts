@@ -1,4 +1,7 @@
-/** What the stored number of a logical type counts. See "Logical Types" in Avro's specification 1.12. */
+/**
+ * The unit of the number that each logical type stores. See "Logical Types" in Avro's specification
+ * 1.12.
+ */
 import { JsonNumber } from '../json-text.ts'
 import type { Branch } from './types.ts'
 

@@ -1,4 +1,4 @@
-/** Tells a schema's draft, and checks the schema against it. Ajv compiles only the meta-schemas. */
+/** Detects a schema's draft, and checks the schema against it. Ajv compiles only the meta-schemas. */
 import { Ajv } from 'ajv'
 import type { ErrorObject, Options, ValidateFunction } from 'ajv'
 import ajv04 from 'ajv-draft-04'

@@ -1,7 +1,8 @@
 /**
- * A schema as the comparison sees it. The drafts' spellings and the `$ref`s are gone, and each shape
- * makes one kind of demand: `{"type": "string", "enum": […]}` is the `allOf` of two shapes, and a
- * list of types is an `anyOf`. Confluent divides a schema in this way, and its verdicts depend on it.
+ * A shape is the normalized form of a schema that the comparison works on. The drafts' spellings
+ * and the `$ref`s are gone, and each shape has one kind of constraint: `{"type": "string", "enum":
+ * […]}` is the `allOf` of two shapes, and a list of types is an `anyOf`. Confluent divides a schema
+ * in this way, and its verdicts depend on it.
  */
 import type { Json, JsonArray, JsonObject } from '../json-text.ts'
 

@@ -1,4 +1,4 @@
-/** The rules for `additionalProperties`, `unevaluatedProperties`, and their twins for arrays. */
+/** The rules for `additionalProperties`, `unevaluatedProperties`, and their equivalents for arrays. */
 import type { Rest, Subschema } from '../shape.ts'
 import { descend } from './rule.ts'
 import type { Finding, Judge } from './rule.ts'

@@ -1,6 +1,7 @@
 /**
- * What the rules share. A rule looks at one shape of the writer, whose data exists, and one of the
- * reader, which must accept that data. It yields what the reader would refuse.
+ * What the compatibility rules share. A rule compares a shape (`../shape.ts`) of the writer's
+ * schema, whose data exists, with a shape of the reader's schema, which must accept that data. It
+ * yields what the reader would refuse.
  */
 import type { Effort } from '../../format.ts'
 import type { Subschema } from '../shape.ts'
