@@ -1,6 +1,7 @@
 /**
- * ActAsUser: a node gives its connection the rights of a console's user, for good. A certificate
- * cannot be passed on, and a password must not be, so the node vouches for the user.
+ * ActAsUser: a node permanently gives its connection the permissions of a console's user. A
+ * certificate cannot be passed on, and a password must not be, so the node asserts the user's
+ * principal.
  */
 import { int16, message, string } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'

@@ -2,8 +2,9 @@
  * RestoreAppend: appends batches of a backup to a topic that is being restored. They keep their
  * offsets and leader epochs. The answer waits for the commit, as with acks=all.
  *
- * The leader skips the batches that it has, so a request can be repeated at any leader, and one
- * without batches asks where to go on. One without partitions only checks the right on the cluster.
+ * The leader skips the batches that it already has, so a request can be repeated at any leader. A
+ * request without batches asks at which offset to continue. A request without partitions only
+ * checks the permission on the cluster.
  */
 import {
   array,

@@ -3,7 +3,8 @@
  * The sender says how far it has read. The leader appends its batch only if the log ends there,
  * and answers with the committed records from there on. So the sender learns who has won by reading.
  *
- * The answer is as new as the request: the leader proves that it has not been replaced.
+ * The answer covers all that was committed before the request arrived: the leader confirms that it
+ * has not been replaced.
  *
  * Version 1 lets a writer fence earlier ones. The leader keeps the highest `writerEpoch` only in
  * memory, so each leadership has a new `fenceId`. A writer must look up elsewhere that its epoch is

@@ -1,6 +1,7 @@
 /**
  * FlushGroup: a broker flushes its replicas of the partitions that hold a group's offsets. A tool sends
- * it to every broker after it has moved them, because OffsetCommit does not tell a tool from a consumer.
+ * it to every broker after it has reset the offsets, because OffsetCommit does not tell a tool from
+ * a consumer.
  */
 import { int16, message, string } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'

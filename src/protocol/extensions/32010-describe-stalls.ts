@@ -1,6 +1,6 @@
 /**
- * DescribeStalls: what a broker knows of disks that hang or are slow, and of commits that stand
- * still. It answers from memory, also while it is fenced.
+ * DescribeStalls: what a broker knows of disks that hang or are slow, and of stalled commits. It
+ * answers from memory, also while it is fenced.
  */
 import { array, int16, int32, int64, message, string } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -32,7 +32,10 @@ export const DescribeStallsResponse = message(
       stalledMs: int64,
       waitsFor: array(int32),
     }),
-    /** How many replicas of any broker have stepped aside, by its metadata. */
+    /**
+     * How many replicas of any broker have left the ISR because of their disk, by this broker's
+     * metadata.
+     */
     aside: array({ broker: int32, cause: string, replicas: int32 }),
   },
 )

@@ -2,7 +2,7 @@
  * ConsumerGroupHeartbeat: joins, stays in and leaves a group of the consumer protocol; the
  * assignment comes with the answers (KIP-848).
  *
- * - 1: subscription by regular expression; members choose their own ids (KIP-1082).
+ * - 1: subscription by regular expression; members generate their member ids (KIP-1082).
  */
 import {
   array,

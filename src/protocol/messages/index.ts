@@ -1,3 +1,4 @@
+/** Exports the messages of all of Kafka's APIs. */
 export * from './00-produce.ts'
 export * from './01-fetch.ts'
 export * from './02-list-offsets.ts'
