@@ -1,7 +1,8 @@
 /**
  * Opens a connection without waiting long for lost packets. TCP repeats the first packet of a
  * connection only after a second (RFC 6298, section 2.1), and at 5 % loss one connection in a hundred
- * needs two such waits. For a follower that is enough to count as silent.
+ * needs two such waits. For a follower that delay is enough for the failure detector to consider it
+ * dead.
  */
 import type { Clock } from '../io/index.ts'
 import type { NodeConnection } from './node-connection.ts'
