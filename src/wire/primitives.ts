@@ -3,7 +3,7 @@
  *
  * Every string that was read can be written again, in any version. That takes care, because strings
  * grow: as in Apache Kafka (`Readable.readString`), a byte that is not UTF-8 becomes U+FFFD, which
- * has three. A string that outgrows the limit in this way is cut.
+ * takes three bytes. A string that outgrows the limit in this way is cut.
  */
 import { assert, uuidFromBytes, uuidToBytes, ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'

@@ -1,4 +1,4 @@
-/** The types of the schema language, without their codecs: see message.ts for the whole. */
+/** The types of the schema language, without their codecs: message.ts has an overview. */
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
