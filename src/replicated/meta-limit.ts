@@ -1,7 +1,8 @@
 /**
- * Makes snapshots due when readers' positions and fingerprints have piled up among the manifests. Only
- * snapshots trim those, and each opening reads them all. It goes by the changes' timestamps, so that all
- * instances choose the same offset, and compare their states there.
+ * Makes a snapshot due when many readers' positions and fingerprints have accumulated in the
+ * manifests' partition of `NAME.meta`. Only a snapshot trims those records, and opening a log reads
+ * them all. The decision uses the changes' timestamps, so that all instances choose the same
+ * offset, and compare their states there.
  */
 import type { Partition } from './partition/partition.ts'
 

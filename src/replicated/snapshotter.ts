@@ -1,9 +1,9 @@
 /**
  * When a state machine takes snapshots, which instance stores them, and how instances are compared.
  *
- * All instances encode their state at the same offsets. The one whose own change made the snapshot due
- * stores it. The others compare their state with it, and if none comes, they agree on one
- * that stores it.
+ * All instances encode their state at the same offsets. The instance whose change made the snapshot
+ * due stores it. The other instances compare their state with that snapshot. If no snapshot
+ * appears, they choose another instance to store it.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask } from '../log/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Tells operators whether a state machine runs. An instance that stops stores why. One that runs clears
- * that: when it opens, and a while after it has applied a change. So an idle log sends no request.
+ * Tells operators whether a state machine runs. An instance that stops stores the reason. A running
+ * instance clears that record when it opens, and a while after it has applied a change. So an idle
+ * log sends no request.
  */
 import { within } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'

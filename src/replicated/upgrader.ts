@@ -1,9 +1,10 @@
 /**
- * Upgrades a log to which others commit.
+ * Upgrades a state machine while other instances commit to its log.
  *
- * An upgrade counts only at the offset at which `migrate` was tried, so one that throws never binds
- * the log. If another commit takes that offset, the record that came too late asks all instances to
- * pause their commits, and the next attempt finds the log quiet. Only progress depends on the pause.
+ * An upgrade counts only at the offset at which `migrate` was tried, so an upgrade whose `migrate`
+ * throws never takes effect. If another commit takes that offset, the record that came too late
+ * asks all instances to pause their commits, and the next attempt finds the log quiet. Only
+ * progress depends on the pause.
  */
 import { LogError } from '../log/index.ts'
 import { encodeUpgrade } from '../machine/index.ts'

@@ -1,7 +1,8 @@
 /**
- * The right to be a log's only exclusive writer. Each such writer appends a record to the partition
- * of writers, whose offset is its epoch. The log's leader then refuses lower epochs. It keeps that
- * only in memory, so a writer checks its epoch again before it writes to a new leader.
+ * Fencing, which makes one writer a log's only exclusive writer. Each exclusive writer appends a
+ * record to the partition of writers, whose offset is its epoch. The log's leader then refuses
+ * lower epochs. The leader keeps the epoch only in memory, so a writer checks its epoch again
+ * before it writes to a new leader.
  */
 import { assert, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

@@ -1,4 +1,7 @@
-/** One partition as a client sees it: who leads it, how to ask again, and what is known of its ends. */
+/**
+ * One partition as a client sees it: its leader, the retries of requests, and its last known start
+ * and end offsets.
+ */
 import { assert } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { deleteRecordsAt } from '../../client/admin/index.ts'

@@ -1,6 +1,7 @@
 /**
- * What an opening asks before it needs it, so that its requests share round trips. Each is tried once.
- * After a failure the step that needs the answer asks as usual, with its retries and its errors.
+ * Sends the requests for opening a log before their answers are needed, so that they share round
+ * trips. Each request is tried once. After a failure, the step that needs the answer sends the
+ * request as usual, with its retries and its errors.
  */
 import { AssertionError } from '../../base/index.ts'
 import type { Partition } from './partition.ts'

@@ -1,4 +1,7 @@
-/** Queues the commits to one partition. Those that come while a batch is on its way share the next. */
+/**
+ * Queues the commits to one partition. Commits that arrive while a batch is in flight share the
+ * next batch.
+ */
 import { assert } from '../../base/index.ts'
 import { nextTurn, within } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'

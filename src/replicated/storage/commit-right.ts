@@ -1,6 +1,7 @@
 /**
- * Who may not commit must not tell others what the state is. Brokers cannot enforce that: named readers
- * need WRITE on `NAME.meta`, which also holds the snapshots, fingerprints and stops.
+ * An instance without permission to commit must not store snapshots or other claims about the
+ * state. Brokers cannot enforce that: named readers need WRITE on `NAME.meta`, which also holds the
+ * snapshots, fingerprints and stops.
  */
 import { isMissingRight } from '../../client/admin/index.ts'
 import type { TopicMetadata } from '../../client/index.ts'

@@ -1,7 +1,9 @@
 /**
- * A state machine's fingerprints. They lie among the manifests, and are trimmed with them. The key of
- * each is the offset below which its writer has checked or accepted the others, which it replaces.
- * That of a running instance replaces none of a clean close, and also its own earlier ones.
+ * Stores a state machine's fingerprints: checksums of its state at an offset. They are in the
+ * manifests' partition, and are trimmed with the manifests. A fingerprint's key is the offset below
+ * which its writer has checked or accepted the other fingerprints, and the new fingerprint replaces
+ * those. A running instance's fingerprint also replaces that instance's earlier fingerprints, but
+ * never a fingerprint of a clean close.
  */
 import { decodeFingerprint, encodeFingerprint, RUNNING } from '../../machine/index.ts'
 import type { Fingerprint, ListedFingerprint } from '../../machine/index.ts'

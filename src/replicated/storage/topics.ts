@@ -1,6 +1,7 @@
 /**
  * Creates a log's two topics, and proves that no setting can lose a record. Kafka's defaults would:
- * retention deletes records that no snapshot covers. A log that exists needs no right to create.
+ * retention deletes records that no snapshot covers. A log that exists can be opened without
+ * permission to create topics.
  */
 import {
   checkEnoughBrokers,

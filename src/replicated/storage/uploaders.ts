@@ -1,4 +1,7 @@
-/** Orders the instances that would all store one snapshot. Their offers lie among the manifests. */
+/**
+ * Chooses which of several instances uploads a snapshot, by the order of their offers. The offers
+ * are records in the manifests' partition.
+ */
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'

@@ -1,4 +1,4 @@
-/** Asks the topics of a store's inboxes what is unread. */
+/** Measures the lag of a store's inboxes: how many records of their topics are unread. */
 import { partitionName, slices } from '../../../base/index.ts'
 import { batchesOf, fetchOnce, isUnreadable } from '../../../client/consumer/index.ts'
 import { checkError, nullOnError } from '../../../client/index.ts'

@@ -1,4 +1,7 @@
-/** A store's rows, and what waits in it. Not in `../index.ts`, which nodes and job queues load too. */
+/**
+ * Inspects a store's rows and backlog. Separate from `../index.ts`, which nodes and job queues load
+ * too.
+ */
 export { waitText } from '../../../store/description/index.ts'
 export { withInboxLags } from './inbox-lag.ts'
 export { findStores, readStoreInCluster } from './read-store.ts'
