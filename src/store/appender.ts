@@ -1,6 +1,6 @@
 /**
- * Stores a record so that it counts only on the state on which it was decided, and waits for this
- * instance's turn. `revisions.ts` has that rule, and `contention.ts` the line.
+ * Appends a record so that it takes effect only on the state from which it was computed
+ * (`revisions.ts`). Under contention, it first waits for this instance's turn (`contention.ts`).
  */
 import { assert } from '../base/index.ts'
 import { LogError } from '../log/index.ts'

@@ -1,7 +1,7 @@
 /**
  * Rejects a transaction's function with asynchronous code in it, such as `forEach(async …)`. A use of `tx`
- * there would come when the other writes are stored, and could not stop those. The promises that a run leaves
- * pending cannot show this, because a logger leaves some too.
+ * there would happen after the transaction's other writes were stored, too late to roll them back.
+ * The promises that a run leaves pending cannot show this, because a logger leaves some too.
  */
 import { invalid } from './errors.ts'
 

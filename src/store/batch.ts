@@ -1,4 +1,7 @@
-/** Decides the transactions that share one record. Each sees the writes of those before it. */
+/**
+ * Runs the transactions that share one record. Each transaction sees the writes of the earlier
+ * ones.
+ */
 import { answerBytes } from './answers.ts'
 import { TransactionError } from './errors.ts'
 import { ERASED_ANSWER, joinAnswer, splitAnswer } from './format.ts'

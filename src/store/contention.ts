@@ -1,9 +1,10 @@
 /**
- * What the log tells an instance about its races with others: who has won, and who waits for a turn.
+ * Tracks from the log which instance has won each race to append, and which instances wait for a
+ * turn.
  *
- * A busy instance would win every race. So one that has lost joins a line, and the others let the
- * first in line write. The line is a hint: it is no part of the state, and each instance drops from
- * it whoever takes too long.
+ * A busy instance would win every race. So an instance that has lost joins a queue (the "line"),
+ * and the other instances let the first in line write. The line is only a hint: it is not part of
+ * the state, and each instance drops from it any instance that takes too long.
  */
 import type { StoreRecord } from './format.ts'
 

@@ -1,6 +1,7 @@
 /**
- * Lets a log's space follow a store that shrinks. Snapshots fall due by the bytes of the changes, and
- * deletions have few. So without this, the two large snapshots that a log keeps could stay for ever.
+ * Frees disk space when a store shrinks. Snapshots fall due by the bytes of the changes, and
+ * deletions take few bytes. So without this, the two large snapshots that a log keeps could stay
+ * for ever.
  */
 import { LogError } from '../log/index.ts'
 import type { Upkeep, UpkeepHost } from '../machine/index.ts'

@@ -1,4 +1,7 @@
-/** What a store's records give. It has only durable writes, and follows from the log alone. */
+/**
+ * The state that results from applying a store's records. It has only durable writes, and follows
+ * from the log alone.
+ */
 import { Answers } from './answers.ts'
 import type { StoreRecord } from './format.ts'
 import { Compactor } from './pages/compactor.ts'

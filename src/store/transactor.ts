@@ -1,6 +1,7 @@
 /**
- * Runs the calls of `transact` in batches, one batch at a time, and answers each call when what its
- * outcome rests on is proven. The README says why that is strictly serializable.
+ * Runs the calls of `transact` in batches, one batch at a time, and answers each call once the
+ * state that its outcome depends on is known to be durable and current. The README says why that is
+ * strictly serializable.
  */
 import { Fifo } from '../base/index.ts'
 import { nextTurn, repeat, within } from '../io/index.ts'

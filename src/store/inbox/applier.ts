@@ -1,8 +1,9 @@
 /**
  * Applies many records and timers in one transaction, and finds the one that fails.
  *
- * A failure is pinned on a record or a timer only if that was the only one in its transaction. Otherwise
- * the next transaction takes fewer: those before the function that has thrown, or else half of them.
+ * A failure is attributed to a record or a timer only if that was the only one in its transaction.
+ * Otherwise the next transaction takes fewer: those before the function that has thrown, or else
+ * half of them.
  */
 import { isoTime, retryDelayMs } from '../../base/index.ts'
 import { describeThrown, hasCode, messageOfThrown, TransactionError } from '../errors.ts'

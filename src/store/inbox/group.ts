@@ -1,6 +1,7 @@
 /**
- * Serves a group of inboxes under one lease, in one instance. All inboxes of the order form one group,
- * and each inbox that has left the order forms its own.
+ * Serves a group of inboxes under one lease, in one instance. All inboxes whose records are merged
+ * in timestamp order (`merge.ts`) form one group. Each inbox that has left that order forms its own
+ * group.
  *
  * It fetches while a transaction is being stored. While no other instance has the lease it watches the
  * topics, and claims the lease only when there is something to store.

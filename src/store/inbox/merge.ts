@@ -1,12 +1,14 @@
 /**
- * The order: which record or timer is next, or what must happen first. Each run of a transaction makes a
- * new merge, which begins at the stored positions and changes none.
+ * Merges the inboxes' records and the timers in time order ("the order"): finds which record or
+ * timer is next, or what must happen first. Each run of a transaction makes a new merge, which
+ * begins at the stored positions and changes none.
  *
- * The next record is the first of the partition where that has the oldest timestamp. A timer that is due
- * comes before it unless the record is older. A partition of which nothing has been fetched holds up both,
- * until a fetch has found it at its end, and that fetch has begun late enough: after an answer had shown
- * the record as committed, or after the timer was due. An earlier answer would say nothing about the time since, which is
- * long after a pause or while a broker hangs.
+ * The next record is the one with the oldest timestamp among the partitions' first records. A timer
+ * that is due comes before it unless the record is older. A partition of which nothing has been
+ * fetched holds up both, until a fetch has found it at its end, and that fetch has begun late
+ * enough: after an answer had shown the record as committed, or after the timer was due. An earlier
+ * answer would say nothing about the time since, which is long after a pause or while a broker
+ * hangs.
  */
 import { MinHeap } from '../../base/index.ts'
 import { LOOK_MS } from '../outbox/timers.ts'

@@ -1,4 +1,4 @@
-/** Holds a message back while an earlier one with its key is still in the outbox. */
+/** Holds a message back while an earlier message with the same key is still in the outbox. */
 import { Fifo } from '../../base/index.ts'
 
 export class Lanes {

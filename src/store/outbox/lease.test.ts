@@ -249,7 +249,7 @@ describe('with a second instance', { tags: 'ci' }, () => {
 })
 
 test(
-  'a sole instance steps aside ever more rarely for a message that keeps failing',
+  'a sole instance gives up the lease ever more rarely for a message that keeps failing',
   { tags: 'ci' },
   replicated(async ({ open, world, io }) => {
     const startsMs: number[] = []

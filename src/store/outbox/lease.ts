@@ -19,7 +19,10 @@ import { SEQUENCES_TABLE } from './format.ts'
 
 /** After a claim: when the holder renews it, when the holder must stop, and when others may claim. */
 const LEASE_MS = { renew: 2000, hold: 6000, expire: 7000 }
-/** How long an instance waits with its next record after one has failed, or after it has stepped aside. */
+/**
+ * How long an instance waits with its next record after one has failed, or after it has given up
+ * the lease.
+ */
 const PAUSE_MS = 1000
 /** In an outage, closing waits no longer for the release. The lease then expires. */
 const RELEASE_WAIT_MS = 2000

@@ -1,6 +1,7 @@
 /**
  * Keeps what the handler of one outbox has returned until it is stored: a transaction deletes the
- * message's row and runs `done`. One that fails is tried again, and the handler is not.
+ * message's row and runs `done`. If that transaction fails, it is retried without calling the
+ * handler again.
  *
  * It needs no lease. If two instances have a result for one message, the second finds no row.
  */

@@ -1,4 +1,7 @@
-/** Looks at what a handler has returned, so that a slip in it deletes no message that was not handled. */
+/**
+ * Checks a handler's return value, so that a mistake in the handler cannot delete an unhandled
+ * message.
+ */
 import { describeThrown, invalid } from '../errors.ts'
 import { textOf } from '../values.ts'
 import type { Handler } from './settings.ts'

@@ -29,8 +29,9 @@ const RETRIES_MAX = 1000
 const HELD_MAX = 100_000
 const CLOSE_WAIT_MS = 5000
 /**
- * How long a message may fail in a busy instance until that steps aside. Stepping aside holds up the
- * other messages, so this doubles each time, until it has helped.
+ * How long a message may fail in a busy instance before the instance gives up the lease. That
+ * delays the other messages, so this time doubles with each attempt, until giving up the lease has
+ * helped.
  */
 const PATIENCE_MS = { first: 3000, max: 300_000 }
 

@@ -3,8 +3,8 @@
  * were added, and leave only with their whole list.
  *
  * Dropping a list does not touch the index. Its slots name a page by a number that no later page gets,
- * so those of dropped pages find nothing, and go when their part of the index is rebuilt. The index
- * has many parts, so that a rebuild is short at any size.
+ * so the slots of dropped pages match nothing, and are removed when their part of the index is
+ * rebuilt. The index has many parts, so that a rebuild is short at any size.
  */
 import { Entry } from './entry.ts'
 import type { Memory } from './memory.ts'
