@@ -63,3 +63,8 @@ test('a note does not repeat a line of a pasted private key', () => {
     ineffectiveConfigsWarning([['MIIEvQIBADANBg', '']], (key) => whyIneffectiveOnBroker(key, null)),
   ).toBe('Without effect in this version: a name that may be part of a secret (no such key)')
 })
+
+test("names the broker's synonym for a topic's key", () => {
+  expect(whyIneffectiveOnBroker('local.retention.ms', null)).toContain('log.local.retention.ms?')
+  expect(whyIneffectiveOnBroker('max.message.bytes', null)).toContain('message.max.bytes?')
+})

@@ -6,6 +6,7 @@ import type { BrokerSettings } from './broker-settings.ts'
 import { foreignKey } from './checks/foreign-keys.ts'
 import { groupConfig, groupConfigNames } from './group/group-configs.ts'
 import { planListeners } from './listeners.ts'
+import { synonymsOfTopicKey } from './synonyms.ts'
 import { topicConfig, topicConfigNames } from './topic/topic-configs.ts'
 import { parseConfig } from './value.ts'
 import { isReadOnlyFromFile, whyWithoutEffect } from './without-effect.ts'
@@ -46,7 +47,10 @@ export function whyIneffectiveOnBroker(
 ): string | undefined {
   if (brokerConfig(withoutListenerPrefix(key) ?? key) === undefined) {
     if (foreignKey(key) !== undefined) return 'Highwater does not have what this key configures'
-    return noSuchKey(key, brokerConfigNames)
+    // A topic's key may be spelled almost like a broker's key that means something else.
+    const ofTopic = topicConfigNames.find((name) => name === key)
+    const synonym = ofTopic && synonymsOfTopicKey(ofTopic)[0]?.key
+    return synonym ? `no such key, did you mean ${synonym}?` : noSuchKey(key, brokerConfigNames)
   }
   const reason = whyWithoutEffect(key)
   if (reason !== undefined) return reason

@@ -62,6 +62,15 @@ export function synonymsOfTopicKey(name: TopicConfigName): readonly BrokerSynony
   return topicSynonyms[name] ?? []
 }
 
+/** The topic key that takes its default from this broker key, if there is one. */
+export function topicKeyOfSynonym(name: string): { key: string; factor: number } | undefined {
+  for (const [key, synonyms] of Object.entries(topicSynonyms)) {
+    const found = synonyms.find((it) => it.key === name)
+    if (found !== undefined) return { key, factor: found.factor }
+  }
+  return undefined
+}
+
 const chains = new Map<BrokerConfigName, readonly BrokerConfigName[]>()
 for (const synonyms of Object.values(topicSynonyms)) {
   const keys = synonyms.map(({ key }) => key)

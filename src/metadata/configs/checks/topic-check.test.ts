@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { BrokerSettings } from '../broker-settings.ts'
+import { synonymsOfTopicKey } from '../synonyms.ts'
+import { topicConfigNames } from '../topic/topic-configs.ts'
 import { checkTopicConfigs } from './topic-check.ts'
 
 type Props = Record<string, string>
@@ -68,4 +70,15 @@ describe('checkTopicConfigs', () => {
       ['segment.ms', '0'],
     ])
   })
+})
+
+it("names the topic's synonym for each broker key that has one", () => {
+  for (const name of topicConfigNames) {
+    for (const { key, factor } of synonymsOfTopicKey(name).filter((it) => it.key !== name)) {
+      const hint = `did you mean ${name}${factor === 1 ? '' : ', in milliseconds'}?`
+      expect(messages({ [key]: '1' })).toEqual([expect.stringContaining(hint)])
+    }
+  }
+  expect(messages({ 'log.retension.ms': '1' })[0]).toContain('did you mean retention.ms?')
+  expect(messages({ 'num.partitions': '1' })[0]).toContain('can only be set for brokers')
 })

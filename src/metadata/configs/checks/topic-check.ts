@@ -1,6 +1,8 @@
 import { closestKey } from '../../../base/index.ts'
 import { isTiered } from '../../topic-support.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
+import { brokerConfigNames } from '../broker/broker-configs.ts'
+import { topicKeyOfSynonym } from '../synonyms.ts'
 import { resolveTopicConfig } from '../topic-settings.ts'
 import { topicConfig, topicConfigNames } from '../topic/topic-configs.ts'
 import { parseConfig } from '../value.ts'
@@ -23,7 +25,11 @@ export function checkTopicConfigs(
     if (text === stored.get(key)) continue
     const definition = topicConfig(key)
     if (definition === undefined) {
-      problems.push({ key, value: text, message: unknownKey(key) })
+      problems.push({
+        key,
+        value: text,
+        message: `Cannot set ${key}: no such topic configuration, ${hintFor(key)}`,
+      })
       continue
     }
     const parsed = parseConfig(key, definition, text)
@@ -32,11 +38,15 @@ export function checkTopicConfigs(
   return problems.length > 0 ? problems : checkTogether(overrides, broker, stored)
 }
 
-function unknownKey(key: string): string {
-  const near = closestKey(key, topicConfigNames)
-  const hint =
-    near === undefined ? 'see the documentation for the keys there are' : `did you mean ${near}?`
-  return `Cannot set ${key}: no such topic configuration, ${hint}`
+/** A broker's key may be spelled almost like a topic's key that means something else. */
+function hintFor(key: string): string {
+  const near = closestKey(key, [...topicConfigNames, ...brokerConfigNames])
+  if (near === undefined) return 'see the documentation for the keys there are'
+  if (topicConfig(near) !== undefined) return `did you mean ${near}?`
+  const synonym = topicKeyOfSynonym(near)
+  if (synonym === undefined) return `and ${near} can only be set for brokers`
+  const unit = synonym.factor === 1 ? '' : ', in milliseconds'
+  return `did you mean ${synonym.key}${unit}? ${near} is its name for brokers`
 }
 
 function checkTogether(
