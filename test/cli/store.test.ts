@@ -249,7 +249,17 @@ test(
     const { stderr } = await run('group describe billing:outbox:mails')
     expect(stderr).toMatch(/the outbox mails of store billing[^]*highwater store list billing/)
     expect(stderr).not.toMatch(/Start its consumers|group delete|group skip|next record/)
-    expect((await run('group delete billing:outbox:mails --dry-run')).stdout).toContain('twice')
+    for (const change of [
+      'delete',
+      'delete-offsets -t billing',
+      'reset-offsets --to end --execute',
+    ])
+      expect(await run(`group ${change} billing:outbox:mails`), change).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/published twice.*--force/),
+      })
+    const forced = await run('group delete billing:outbox:mails --force --dry-run')
+    expect(forced.stdout).toContain('twice')
   },
 )
 

@@ -43,6 +43,10 @@ const CASES: ReadonlyArray<readonly [PlannedChange | PlannedChange[], string | n
   [{ action: 'delete', group: 'other' }, null],
   [offsetsIn('q'), 'would be lost or run again'],
   [offsetsIn('orders'), null],
+  [{ action: 'delete', group: 'log:outbox:mails' }, 'published twice'],
+  [{ action: 'join', group: 'log:outbox:mails' }, 'published twice'],
+  [{ ...offsetsIn('log'), group: 'log:outbox:mails' }, 'published twice'],
+  [{ action: 'delete', group: 'deleted:outbox:mails' }, null],
 ]
 
 test(

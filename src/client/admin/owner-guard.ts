@@ -6,6 +6,7 @@ import { ownerText, possibleTopicsOf } from '../../base/index.ts'
 import type { TopicRole } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { ConfigChange } from './configs.ts'
+import { isOutboxGroup } from './outbox-group.ts'
 import { ownerOfGroup, ownerOfTopic } from './owners.ts'
 import type { Owner } from './owners.ts'
 
@@ -109,6 +110,7 @@ export async function checkOwners(
     if (change.action === 'configure' && !change.changes.some((it) => GUARDED_KEYS.has(it.name)))
       continue
     const isTopic = 'topic' in change
+    if (!isTopic && isOutboxGroup(change)) await checkOutboxGroup(client, change)
     const owner = await (isTopic
       ? ownerOfTopic(client, change.topic)
       : ownerOfGroup(client, change.group))
@@ -126,6 +128,16 @@ export async function checkOwners(
       `Cannot ${change.action} ${what}: it ${belongs} to ${ownerText(owner)}, ${harm}${doubt}`,
     )
   }
+}
+
+/** The group outlives its store, and is then free to delete. */
+async function checkOutboxGroup(client: ClusterClient, change: GroupChange): Promise<void> {
+  if (change.action === 'configure') return
+  const [store = '', , outbox] = change.group.split(':')
+  if ((await ownerOfTopic(client, store))?.kind !== 'log') return
+  throw new OwnedError(
+    `Cannot ${change.action} group '${change.group}': it records what the outbox '${outbox}' of store '${store}' has published, so messages could be published twice. To see what waits, run 'highwater store list ${store}'`,
+  )
 }
 
 /** The harm, and what to do instead. Null if the owner goes on working. */
