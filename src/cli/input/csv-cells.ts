@@ -33,7 +33,9 @@ export function jsonOfCell(
   const number = mayHaveDecimalComma ? text.replace(',', '.') : text
   // Exponents are not for integers, because a spreadsheet rounds long ones to that form.
   const form =
-    kind === 'integer' ? /^([-+]?)0*(\d+)(?:\.00?)?$/ : /^([-+]?)0*(\d+(?:\.\d+)?(?:e[-+]?\d+)?)$/i
+    kind === 'integer'
+      ? /^([-+]?)0*(0|[1-9]\d*)(?:\.00?)?$/
+      : /^([-+]?)0*((?:0|[1-9]\d*)(?:\.\d+)?(?:e[-+]?\d+)?)$/i
   const [, sign, digits] = form.exec(number) ?? []
   if (digits === undefined)
     return refuse(`wanted a ${kind === 'integer' ? 'whole ' : ''}number in plain digits`)

@@ -1,5 +1,9 @@
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
 import { compile } from '../../client/decoding/codecs/index.ts'
 import type { Codec, Schema } from '../../client/decoding/index.ts'
 import { CsvReader } from './csv-reader.ts'
@@ -76,6 +80,64 @@ test('reads a table of one column, and one with years as names', () => {
   expect([read(''), read('id,name\n')]).toEqual([[], []])
 })
 
+test.for([
+  [['first; second', 'third; fourth', 'fifth; sixth']],
+  [['red;green', 'blue', 'black;white;grey', 'pink']],
+  [['plain', 'a;b']],
+  [['a|b', 'c', 'd\te']],
+] as const)('reads one column whose cells have separators: %j', ([cells]) => {
+  expect(read(`note\n${cells.join('\n')}\n`)).toEqual(cells.map((note) => JSON.stringify({ note })))
+})
+
+test('reads one column that looks like a table under a title only if told so', () => {
+  const text = 'tags\na;b\nc;d\n'
+  expect(read(text)).toEqual([expect.stringMatching(/title.*only column, put the cells below in/)])
+  expect(read(text, { keyField: 'tags' })).toEqual(['a;b {"tags":"a;b"}', 'c;d {"tags":"c;d"}'])
+  expect(read('tags\n"a;b"\n"c;d"\n')).toEqual(['{"tags":"a;b"}', '{"tags":"c;d"}'])
+})
+
+test('applies the limit of a row to each row, and not to the first rows together', () => {
+  const text = 'x'.repeat(300_000)
+  const rows = read(`id,text\n${`1,${text}\n`.repeat(30)}`)
+  expect(rows.map((it) => it === JSON.stringify({ id: '1', text }))).toEqual(Array(30).fill(true))
+})
+
+test('rejects a row or a name just above its limit, after the rows before it', () => {
+  const rowOf = (sizeBytes: number) => `id,text\n1,a\n2,${'x'.repeat(sizeBytes - 2)}\n`
+  expect(read(rowOf(4 * 1024 * 1024))[1]?.slice(0, 20)).toBe('{"id":"2","text":"xx')
+  expect(read(rowOf(4 * 1024 * 1024 + 1)).map((it) => it.slice(0, 80))).toEqual([
+    '{"id":"1","text":"a"}',
+    'line 3: the row has over 4194304 bytes',
+  ])
+  expect(read(`id,${'n'.repeat(10_000)}\n`)).toEqual([])
+  expect(read(`id,${'n'.repeat(10_001)}\n`)[0]).toMatch(/column 2 has over 10000 characters/)
+})
+
+test('names a stray quote as the cause, however much follows it', () => {
+  const text = `id,name\n1,5" nail\n${'2,b\n'.repeat(1_100_000)}`
+  expect(read(text)).toEqual([expect.stringMatching(/^line 2: a quote stands within a cell/)])
+})
+
+test('gives the same rows or error for any text, however its bytes arrive', async () => {
+  const unit = fc.constantFrom('a', 'b', '1', ',', ',', ';', '"', '""', '\n', '\n', '\r', ' ')
+  const texts = fc.string({ unit, maxLength: 150, size: 'max' })
+  await fc.assert(
+    fc.property(texts, fc.integer({ min: 1, max: 9 }), (text, chunkBytes) => {
+      expect(read(`id,name\n${text}`, { chunkBytes })).toEqual(read(`id,name\n${text}`))
+    }),
+  )
+})
+
+test(
+  'reads or rejects large tables of odd shapes within a heap of 96 MiB',
+  { tags: 'ci' },
+  async () => {
+    const program = join(import.meta.dirname, 'csv-shapes.fixture.ts')
+    const args = ['--max-old-space-size=96', program, String(firstSeed), String(byDepth(5, 8, 100))]
+    await expect(promisify(execFile)(process.execPath, args)).resolves.toMatchObject({ stderr: '' })
+  },
+)
+
 test('takes the key from its column, and that row as the header', () => {
   expect(read('id,5\n7,a\n', { keyField: 'id' })).toEqual(['7 {"id":"7","5":"a"}'])
   expect(read('id,name\n7,a\n', { keyField: 'Id' })[0]).toMatch(/no column 'Id'.*: id, name$/)
@@ -92,11 +154,16 @@ test.for([
   ['Products, January\n\nid,name\nt,tea\n', /seems to be a title/],
   ['Products, January\nid;name\n1;tea\n2;cake\n', /seems to be a title/],
   ['# From: the shop\n# On: Monday\nid,name\n1,tea\n', /^line 1: .* seems to be a title/],
+  ['Products\nname;city\nTea;Graz\nCake;Linz\nPie;Wels\nThe end\n', /seems to be a title/],
+  ['Products\nid; name\n1; tea\n', /seems to be a title/],
+  ['```csv\nnote\ntea\n```\n', /seems to be a title/],
+  ['# From: the shop\nnote\ntea\n', /seems to be a title/],
+  ['name,price\n,EUR\ntea,3\n', /above a row of units/],
   ['id,price\n1,2\nTotal,2\n', /^line 3: it seems to be a sum/],
   ['1001,tea\n1002,cake\n', /seems to be data/],
   ['a,b;c\n1,2;3\n', /both "," and ";"/],
   ['id,id\n1,2\n', /two columns have the name 'id'/],
-  [Buffer.from('id,name\n1,Grüner\n', 'latin1'), /^line 2: .*0xfc after "Gr".*WINDOWS-1252/],
+  [Buffer.from('id,name\n1,Grüner\n', 'latin1'), /^line 2: .*0xfc after "1,Gr".*WINDOWS-1252/],
   ['id,name\r\n1,"a\r\nb"\r\n2\r\n', /^line 4: it ends before the column 'name'/],
   ['id,name\n1,a\n2,b,c\n', /^line 3: it has a cell in column 3/],
   ['id,name\n1,a\n2,"b\n3,c\n', /^line 3: a quote is not closed/],

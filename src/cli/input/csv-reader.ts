@@ -1,17 +1,27 @@
 /** Reads a stream of CSV, and makes a JSON object of each row, with the names of the header. */
+import { isUtf8 } from 'node:buffer'
 import { decodeUtf8, InputError } from '../../base/text-files/index.ts'
-import { splitCsv } from '../../client/csv/index.ts'
-import type { CsvRow } from '../../client/csv/index.ts'
+import { COLUMNS_MAX, SEPARATORS, splitCsv } from '../../client/csv/index.ts'
+import type { CsvRows } from '../../client/csv/index.ts'
 import type { FieldType } from '../../client/decoding/index.ts'
 import { jsonOfCell } from './csv-cells.ts'
 import { columnsOf, separatorOf } from './csv-header.ts'
+import { ROW_BYTES_MAX, RowCutter } from './csv-rows.ts'
+import type { RawRow } from './csv-rows.ts'
 import type { Place } from './json-reader.ts'
 
-/** The separator and the header are judged by so many lines. */
-const HEAD_LINES = 20
-/** A quote that is never closed would take the whole file into one row. */
-const ROW_BYTES_MAX = 4 * 1024 * 1024
-const [LF, CR, QUOTE] = [0x0a, 0x0d, 0x22]
+/** The separator and the header are judged by so many rows, or by fewer that have so many bytes. */
+const [HEAD_ROWS, HEAD_BYTES] = [20, 1024 * 1024]
+/** Later rows are parsed together until they have so many bytes. */
+const BATCH_BYTES = 16 * 1024
+const LINE_END = Buffer.from('\n')
+/** Excel takes such a line for the separator. */
+const SEPARATOR_LINE = /^"?sep=([^\r\n])"?[^\w\r\n]*$/i
+const FAULTS = {
+  'misplaced quote': 'a quote stands within a cell. Put that cell in quotes, and double its own',
+  'open quote': 'a quote is not closed',
+  'too many cells': `the row has over ${COLUMNS_MAX} cells`,
+}
 const TOTAL = /^(sub|grand )?total:?$/i
 const TEXT: FieldType = { kind: 'text', isNullable: false }
 
@@ -36,16 +46,15 @@ export interface CsvRecord {
 export class CsvReader {
   readonly #place: Place
   readonly #options: CsvOptions
-  /** What is not a whole row yet, and the line in which it begins. */
-  #pending: Buffer = Buffer.alloc(0)
-  #line = 1
+  readonly #cutter = new RowCutter()
+  /** Whole rows that are not parsed yet. */
+  #batch: RawRow[] = []
+  #batchBytes = 0
   #separator: string | null = null
   /** A header with a space after each separator shows that such spaces are only layout. */
   #isSpaced = false
-  #lastFirstCell: Buffer | undefined
+  #lastFirstCell = ''
   #columns: readonly Column[] | null = null
-  /** So many pending bytes end within quotes. Only a later quote can end their row. */
-  #quotedBytes = 0
 
   /** @param place follows the line of the row that is being read */
   constructor(place: Place, options: CsvOptions) {
@@ -59,72 +68,86 @@ export class CsvReader {
    * @param chunk UTF-8; null at the end
    */
   *read(chunk: Buffer | null): Generator<CsvRecord> {
-    if (chunk !== null) this.#pending = Buffer.concat([this.#pending, chunk])
-    const separator = (this.#separator ??= this.#findSeparator(chunk === null))
-    const mayEndRow =
-      chunk === null || this.#quotedBytes === 0 || this.#pending.includes(QUOTE, this.#quotedBytes)
-    if (separator !== null && mayEndRow) yield* this.#readRows(separator, chunk === null)
-    if (this.#pending.length <= ROW_BYTES_MAX) return
-    this.#place.number = this.#line
-    throw new InputError(`the row has over ${ROW_BYTES_MAX} bytes. It may lack a closing quote`)
-  }
-
-  /** Null until enough has come. */
-  #findSeparator(isLast: boolean): string | null {
-    const text = this.#pending.toString('latin1')
-    // Excel takes such a line for the separator.
-    const [start = '', named] =
-      /^(?:"?sep=([^\r\n])"?[^\w\r\n]*(?=[\r\n]))?[\r\n]*/i.exec(text) ?? []
-    const lines = Array.from(text.slice(start.length).matchAll(/[\r\n]+/g)).slice(0, HEAD_LINES)
-    if (lines.length < HEAD_LINES && !isLast) return null
-    this.#line += start.match(/\r\n?|\n/g)?.length ?? 0
-    this.#pending = this.#pending.subarray(start.length)
-    this.#place.number = this.#line
-    const separator = named ?? separatorOf(this.#pending.subarray(0, lines[HEAD_LINES - 1]?.index))
-    const names = this.#pending.toString('latin1', 0, lines[0]?.index).split(separator).slice(1)
-    this.#isSpaced = names.length > 0 && names.every((name) => name.startsWith(' '))
-    return separator
-  }
-
-  *#readRows(separator: string, isLast: boolean): Generator<CsvRecord> {
-    const pending = this.#pending
-    // A CR at the very end may be half of a CRLF.
-    const linesEnd = Math.max(pending.lastIndexOf(LF), pending.subarray(0, -1).lastIndexOf(CR)) + 1
-    const whole = isLast ? pending : pending.subarray(0, linesEnd)
-    const { rows, end, endLine, fault } = splitCsv(whole, separator, {
-      firstLine: this.#line,
-      trims: this.#isSpaced ? 'leading' : undefined,
-    })
-    for (const [at, row] of rows.entries()) {
-      if (row.cells.every(isBlank)) continue
-      this.#place.number = row.line
-      if (this.#columns === null)
-        this.#columns = this.#columnsIn(rows.slice(at, at + 2 * HEAD_LINES))
-      else yield this.#recordOf(row, this.#columns)
+    for (const row of this.#cutter.cut(chunk)) {
+      if (row.bytes.length > ROW_BYTES_MAX) yield* this.#rejectLong(row)
+      if (this.#isLayout(row)) continue
+      this.#batch.push(row)
+      this.#batchBytes += row.bytes.length
+      const isFull =
+        this.#columns === null
+          ? this.#batch.length >= HEAD_ROWS || this.#batchBytes >= HEAD_BYTES
+          : this.#batchBytes >= BATCH_BYTES
+      if (isFull) yield* this.#readBatch()
     }
-    this.#pending = pending.subarray(end)
-    this.#place.number = this.#line = endLine
-    this.#quotedBytes = whole.length - end
-    if (fault === 'misplaced quote')
-      throw new InputError(
-        'a quote stands within a cell. Put that cell in quotes, and double its own',
-      )
-    if (fault !== null && isLast) throw new InputError('a quote is not closed')
+    if (chunk === null || this.#columns !== null) yield* this.#readBatch()
   }
 
-  #columnsIn(rows: readonly CsvRow[]): Column[] {
+  /** True for the line that names the separator, and for rows of bare separators outside the head. */
+  #isLayout({ bytes }: RawRow): boolean {
+    if (this.#columns === null && this.#batch.length > 0) return false
+    const separators = this.#separator ?? SEPARATORS.join('')
+    if (bytes.every((byte) => byte <= 0x20 || separators.includes(String.fromCharCode(byte))))
+      return true
+    if (this.#separator !== null) return false
+    this.#separator = SEPARATOR_LINE.exec(bytes.toString())?.[1] ?? null
+    return this.#separator !== null
+  }
+
+  /** Yields the rows before the long one. */
+  *#rejectLong({ line, bytes }: RawRow): Generator<CsvRecord, never> {
+    yield* this.#readBatch()
+    this.#place.number = line
+    // After a stray quote, all further lines seem to be one row.
+    const fault = this.#separator === null ? null : this.#split(bytes, this.#separator).fault
+    if (fault !== null && fault !== 'open quote') throw new InputError(FAULTS[fault])
+    const cause = fault === null ? '' : '. It may lack a closing quote'
+    throw new InputError(`the row has over ${ROW_BYTES_MAX} bytes${cause}`)
+  }
+
+  *#readBatch(): Generator<CsvRecord> {
+    const [batch, first] = [this.#batch, this.#batch[0]]
+    if (first === undefined) return
+    this.#batch = []
+    this.#batchBytes = 0
+    const bytes = Buffer.concat(batch.flatMap((row) => [row.bytes, LINE_END]))
+    this.#place.number = first.line
+    const separator = (this.#separator ??= separatorOf(bytes, this.#options.keyField))
+    if (this.#columns === null) {
+      const names = first.bytes.toString().split(separator, COLUMNS_MAX).slice(1)
+      this.#isSpaced = names.length > 0 && names.every((name) => name.startsWith(' '))
+    }
+    const { rows, fault } = this.#split(bytes, separator)
+    const isValid = isUtf8(bytes)
+    for (const [at, raw] of batch.entries()) {
+      this.#place.number = raw.line
+      const cells = rows[at]?.cells
+      if (cells === undefined) throw new InputError(FAULTS[fault ?? 'misplaced quote'])
+      if (!isValid) decodeUtf8(raw.bytes)
+      if (cells.every(isBlank)) continue
+      if (this.#columns !== null) yield this.#recordOf(cells, this.#columns)
+      else {
+        const head = rows.flatMap((row, index) =>
+          index > at && batch[index]?.followsBlankLine ? [[], row.cells] : [row.cells],
+        )
+        this.#columns = this.#columnsIn(head.slice(at))
+      }
+    }
+  }
+
+  #split(bytes: Buffer, separator: string): CsvRows {
+    return splitCsv(bytes, separator, { trims: this.#isSpaced ? 'leading' : undefined })
+  }
+
+  #columnsIn(rows: ReadonlyArray<readonly string[]>): Column[] {
     const { keyField, typeOfField } = this.#options
-    return columnsOf(
-      rows.map(({ cells }) => cells),
-      keyField,
-    ).map((name) => ({
+    return columnsOf(rows, keyField).map((name) => ({
       name,
       label: `${JSON.stringify(name)}:`,
       type: typeOfField?.(name) ?? TEXT,
     }))
   }
 
-  #recordOf({ cells }: CsvRow, columns: readonly Column[]): CsvRecord {
+  #recordOf(cells: readonly string[], columns: readonly Column[]): CsvRecord {
     let [key, json, isHeader] = [null as string | null, '', columns.length > 1]
     for (let at = 0; at < cells.length || at < columns.length; at++) {
       const [cell, column] = [cells[at], columns[at]]
@@ -133,21 +156,20 @@ export class CsvReader {
         throw new InputError(`it has a cell in column ${at + 1}, for which the header has no name`)
       }
       if (cell === undefined) throw new InputError(`it ends before the column '${column.name}'`)
-      const text = decodeUtf8(cell)
-      isHeader &&= text === column.name
-      if (column.name === this.#options.keyField) key = text
-      const value = jsonOfCell(text, column.name, column.type, this.#separator !== ',')
+      isHeader &&= cell === column.name
+      if (column.name === this.#options.keyField) key = cell
+      const value = jsonOfCell(cell, column.name, column.type, this.#separator !== ',')
       if (value !== null) json += `${json === '' ? '' : ','}${column.label}${value}`
     }
     if (isHeader)
       throw new InputError('it repeats the header. Give each table as a file of its own')
-    if (TOTAL.test(String(cells[0])) && /^\d+$/.test(String(this.#lastFirstCell)))
+    if (TOTAL.test(cells[0] ?? '') && /^\d+$/.test(this.#lastFirstCell))
       throw new InputError('it seems to be a sum of the rows above. Remove it')
-    this.#lastFirstCell = cells[0]
+    this.#lastFirstCell = cells[0] ?? ''
     return { key, json: `{${json}}` }
   }
 }
 
-function isBlank(cell: Buffer): boolean {
-  return cell.every((byte) => byte <= 0x20)
+function isBlank(cell: string): boolean {
+  return !/[!-\uffff]/.test(cell)
 }

@@ -84,3 +84,11 @@ describe('JsonReader', () => {
     expect(place.number).toBe(line)
   })
 })
+
+it('rejects an object of more than 64 MiB before it parses it', { tags: 'ci' }, () => {
+  const reader = new JsonReader({ number: 0 })
+  const mebibyte = Buffer.alloc(1024 * 1024, ' ')
+  expect([...reader.read(Buffer.from('{"rows":['))]).toEqual([])
+  for (let count = 1; count < 64; count++) expect([...reader.read(mebibyte)]).toEqual([])
+  expect(() => [...reader.read(mebibyte)]).toThrow(/over 67108864 bytes.*only that array/)
+})

@@ -21,6 +21,9 @@ const OBJECT_END = 0x7d
 /** Bytes skipped between objects. Joining files leaves the last four: Ctrl-Z, and a byte order mark. */
 const BLANK = new Set([0x20, 0x09, RETURN, NEWLINE, COMMA, 0x1a, 0xef, 0xbb, 0xbf])
 
+/** An object is parsed as a whole, which takes many times its size. */
+const OBJECT_BYTES_MAX = 64 * 1024 * 1024
+
 /** Where the reader is, for messages. */
 export interface Place {
   /** The line or record number, from 1; 0 before the first. */
@@ -36,6 +39,7 @@ export class JsonReader {
   #comment: 'none' | 'one slash' | 'open' = 'none'
   // The current object's bytes from earlier chunks.
   #parts: Buffer[] = []
+  #partsBytes = 0
   #depth = 0
   #isInText = false
   #isEscaped = false
@@ -67,10 +71,16 @@ export class JsonReader {
       }
       const end = this.#findEnd(chunk, at)
       this.#parts.push(chunk.subarray(at, end))
+      this.#partsBytes += end - at
+      if (this.#partsBytes > OBJECT_BYTES_MAX)
+        throw new InputError(
+          `the object that begins there has over ${OBJECT_BYTES_MAX} bytes. If it wraps an array of rows, give only that array`,
+        )
       at = end
       if (this.#depth > 0) return
       const bytes = this.#parts.length === 1 ? this.#parts[0] : Buffer.concat(this.#parts)
       this.#parts = []
+      this.#partsBytes = 0
       if (bytes === undefined) continue
       const text = decodeUtf8(bytes)
       yield { bytes, text, value: parseJson(text) }

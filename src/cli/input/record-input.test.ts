@@ -194,6 +194,53 @@ describe('readInput', () => {
     expect(await readBytes(whole, { form: 'json', isWhole: true })).toEqual(['a'])
   })
 
+  const orders = [{ id: 1, note: 'a "]" #1' }, { id: 2 }]
+  it.each([
+    JSON.stringify(orders, null, 2),
+    `\ufeff\r\n${JSON.stringify(orders[0], null, '\t').replaceAll('\n', '\r\n')}`,
+    orders.map((it) => JSON.stringify(it, null, 2)).join('\n'),
+    '[{"id":1},\n {"id":2}]',
+    '[{"id":1}\n,{"id":2}]',
+    '// Orders\n[\n{id: 1}, // the first\n]',
+    '[\n{"id":1},\n{"id":2},\n',
+    `[${' '.repeat(300)}\n${`{"text":"${'x'.repeat(30_000)}"},\n`.repeat(30)}`,
+  ])('rejects JSON over several lines as text, before any record: case %#', async (text) => {
+    const file = join(temporaryFolder('json'), 'in')
+    writeFileSync(file, text)
+    await expect(readInput([file], plain, new AbortController().signal).next()).rejects.toThrow(
+      /JSON over several lines.*--rows.*--whole.*-D/,
+    )
+    for (const changes of [{ delimiter: Buffer.from('\n') }, { isLiteral: true }])
+      expect(await readBytes(Buffer.from(text), changes)).toHaveLength(
+        text.trimEnd().split('\n').length,
+      )
+  })
+
+  it.each([
+    '{"id":1}\n{"id":2}',
+    '[1,2]\n[3]',
+    '[INFO] started\n[WARN] slow',
+    '[2026-01-31 12:00\nnext]',
+    '{"cut":\n{"id":2}\n{"id":3}',
+    '{"cut":"sho\n{"id":2}',
+    '{',
+    '# notes\n\ntext\n{\n}',
+  ])('takes lines that only begin like JSON: %j', async (text) => {
+    expect(await readBytes(Buffer.from(text), {})).toEqual(text.split('\n'))
+  })
+
+  it('yields CSV with long names in small groups, and stops between them', async () => {
+    const file = join(temporaryFolder('csv'), 'in')
+    writeFileSync(file, `${'n'.repeat(10_000)}\n${'1\n'.repeat(5000)}`)
+    const stop = new AbortController()
+    const sizes: number[] = []
+    for await (const records of readInput([file], { ...plain, form: 'csv' }, stop.signal)) {
+      sizes.push(records.length)
+      stop.abort()
+    }
+    expect(sizes).toEqual([27])
+  })
+
   it('takes a row of CSV without its key only on request', async () => {
     const [table, csv] = [Buffer.from('id,price\n,2\n'), { form: 'csv', keyField: 'id' } as const]
     await expect(readBytes(table, csv)).rejects.toThrow(/line 2 of .*'id', is empty/)

@@ -12,6 +12,7 @@ import type { JsonItem } from '../text/json-row.ts'
 import type { TimeUnit } from '../text/time.ts'
 import { encodeRecord, fieldsToEncode } from './encode.ts'
 import type { Encoders } from './encode.ts'
+import { withoutJsonDocument } from './json-document-check.ts'
 import { JsonReader } from './json-reader.ts'
 import type { Place } from './json-reader.ts'
 import { KeyCheck, missingDelimiterError } from './key-check.ts'
@@ -83,6 +84,7 @@ async function* readStream(
         // After an error, still deliver the records before the bad one.
         yield records
       }
+      if (signal.aborted) return
     }
   } catch (error) {
     if (signal.aborted) return
@@ -124,6 +126,9 @@ function keyCheckOf(options: InputOptions): KeyCheck | null {
   return isText ? new KeyCheck(keyDelimiter, encoders.key !== null) : null
 }
 
+/** Each record repeats the header's names, so a small chunk of CSV can give gigabytes of records. */
+const CSV_GROUP_BYTES = 256 * 1024
+
 async function* csvArrivals(
   chunks: AsyncIterable<Buffer>,
   options: InputOptions,
@@ -132,20 +137,28 @@ async function* csvArrivals(
   const { keyField, encoders, emptyIsNull } = options
   const { CsvReader } = await import('./csv-reader.ts')
   const reader = new CsvReader(place, { keyField, typeOfField: encoders.value?.typeOfField })
-  const arrivalOf =
-    (chunk: Buffer | null): Arrival =>
-    (records) => {
-      for (const row of reader.read(chunk)) {
+  function* arrivalsOf(chunk: Buffer | null): Generator<Arrival> {
+    const rows = reader.read(chunk)
+    let isDone = false
+    const addGroup: Arrival = (records) => {
+      for (let groupBytes = 0; groupBytes < CSV_GROUP_BYTES;) {
+        const { done, value: row } = rows.next()
+        isDone = done === true
+        if (done) return
         if (row.key === '' && !emptyIsNull && options.key === null)
           throw new InputError(
             `its key, the column '${keyField}', is empty. Allow that with --null or --key`,
           )
-        const key = row.key ? Buffer.from(row.key) : null
-        records.push(finish({ key, value: Buffer.from(row.json), headers: [] }, options))
+        const [key, value] = [row.key ? Buffer.from(row.key) : null, Buffer.from(row.json)]
+        records.push(finish({ key, value, headers: [] }, options))
+        groupBytes += value.length
       }
     }
-  for await (const chunk of toUtf8(chunks)) yield arrivalOf(chunk)
-  yield arrivalOf(null)
+    // oxlint-disable-next-line no-unmodified-loop-condition -- the caller runs addGroup in between
+    while (!isDone) yield addGroup
+  }
+  for await (const chunk of toUtf8(chunks)) yield* arrivalsOf(chunk)
+  yield* arrivalsOf(null)
 }
 
 async function* jsonArrivals(
@@ -172,7 +185,8 @@ function piecesOf(
   if (isWhole) return wholeOf(chunks)
   if (delimiter !== null) return splitAt(chunks, delimiter)
   const text = toUtf8(chunks, options.keyDelimiter?.includes(0))
-  return linesOf(keys?.watch(text) ?? text, warn, isLiteral)
+  const lines = linesOf(keys?.watch(text) ?? text, warn, isLiteral)
+  return isLiteral ? lines : withoutJsonDocument(lines)
 }
 
 async function* wholeOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]> {

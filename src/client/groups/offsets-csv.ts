@@ -123,9 +123,9 @@ function rowsOf(text: string, separator: string): Row[] {
   const remarks = new RegExp(`^(?:#(?!${ofGroup}).*|sep=.)$`, 'gm')
   const bytes = Buffer.from(text.replace(remarks, ''))
   const { rows, endLine, fault } = splitCsv(bytes, separator, { trims: 'both' })
+  if (fault === 'too many cells') refuse(endLine, 'it has too many cells')
   if (fault !== null) refuse(endLine, 'a quote is misplaced, or not closed')
-  return rows.flatMap(({ line: number, cells }) => {
-    const fields = cells.map(String)
+  return rows.flatMap(({ line: number, cells: fields }) => {
     const width = fields.findLastIndex((it) => it.trim() !== '') + 1
     // A row without its offset keeps that cell, so that the refusal names it.
     return width === 0 ? [] : { number, fields: fields.slice(0, Math.max(width, 3)) }
