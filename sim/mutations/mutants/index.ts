@@ -91,7 +91,7 @@ import { lateResultCounts } from './late-result-counts.ts'
 import { leaseOutlastsAPause } from './lease-outlasts-a-pause.ts'
 import { recordAppliedByTwo } from './record-applied-by-two.ts'
 import { inboxMissesALostEnd } from './inbox-misses-a-lost-end.ts'
-import { inboxSkipsAnUnreadPartition } from './inbox-skips-an-unread-partition.ts'
+import { inboxIgnoresTimestamps } from './inbox-ignores-timestamps.ts'
 import { inboxReadsANamesake } from './inbox-reads-a-namesake.ts'
 import { batchPublishedAgain } from './batch-published-again.ts'
 import { anyMarkIsTrusted } from './any-mark-is-trusted.ts'
@@ -284,7 +284,7 @@ export const mutants: readonly Mutant[] = [
   recordAppliedByTwo,
   inboxMissesALostEnd,
   inboxReadsANamesake,
-  inboxSkipsAnUnreadPartition,
+  inboxIgnoresTimestamps,
   timerOvertakesABacklog,
   batchPublishedAgain,
   anyMarkIsTrusted,

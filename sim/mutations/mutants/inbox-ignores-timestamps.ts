@@ -1,8 +1,8 @@
 import type { Mutant } from '../mutant.ts'
 
-export const inboxSkipsAnUnreadPartition: Mutant = {
-  name: 'inbox-skips-an-unread-partition',
-  title: 'The order goes on although a partition has records that were not fetched yet',
+export const inboxIgnoresTimestamps: Mutant = {
+  name: 'inbox-ignores-timestamps',
+  title: 'An inbox applies a backlog partition by partition, whatever the times of the records',
   source: 'a planted bug',
   profile: 'replicated-store',
   needs: ({ store }) => store.pipeline?.isOrdered === true && !store.pipeline.losesEnds,
@@ -11,8 +11,8 @@ export const inboxSkipsAnUnreadPartition: Mutant = {
   patches: [
     {
       file: 'src/store/inbox/merge.ts',
-      find: 'if (atEnd === null) return void (this.#isBlind = true)',
-      replace: 'if (atEnd === null) return',
+      find: 'a.timestampMs - b.timestampMs || ',
+      replace: '',
     },
   ],
 }
