@@ -1,12 +1,20 @@
 /** The part of a log's page that only a store has: how full it is, its tables, outboxes and rows. */
 import { useState } from 'preact/hooks'
+import { RecordLink } from '../panels/group-remedies.tsx'
 import { Dialog, Search, Select } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Current, Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
-import { excerpt, WholeValue } from '../queues/parts.tsx'
+import { excerpt, HeaderTable, WholeValue } from '../queues/parts.tsx'
 import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
-import type { LogCalls, StoreRow, StoreShown, StoreState, StoreWait } from '../state/contract.ts'
+import type {
+  LogCalls,
+  StoreError,
+  StoreRow,
+  StoreShown,
+  StoreState,
+  StoreWait,
+} from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
 import type { Live } from '../state/live.ts'
 import { setParams, useListQuery, useParam } from '../state/route.ts'
@@ -65,11 +73,7 @@ export function StoreLead({
         </p>
       )}
       {waits.some((it) => it.isOverdue || it.failsSinceMs !== null) && (
-        <p>
-          Start an instance that serves it, or remove the cause of its error.{' '}
-          <code>highwater store discard</code> gives up a message, and{' '}
-          <code>highwater store seek</code> moves an inbox.
-        </p>
+        <p>Start an instance that serves it, or remove the cause of its error.</p>
       )}
     </Lead>
   )
@@ -78,7 +82,7 @@ export function StoreLead({
 interface WaitsProps {
   store: StoreState
   /** Their texts are only for those who may see messages. */
-  errors: LogCalls['logChanges']['value']['errors']
+  errors: readonly StoreError[]
 }
 
 /** How full it is and what waits in it, which follows the store. */
@@ -97,8 +101,7 @@ export function StoreWaits({ store, errors }: WaitsProps) {
   const error = (wait: StoreWait) =>
     wait.failsSinceMs !== null && (
       <Mark tone="warn">
-        since <Time ms={wait.failsSinceMs} />.{' '}
-        {errors.find((it) => waitName(it) === waitName(wait))?.message}
+        since <Time ms={wait.failsSinceMs} />
       </Mark>
     )
   return (
@@ -122,11 +125,47 @@ export function StoreWaits({ store, errors }: WaitsProps) {
           ['In', waitName, 'word'],
           ['Waiting', (it) => number(it.count), 'number'],
           ['Oldest, or first due', since, 'word'],
-          waits.some((it) => it.failsSinceMs !== null) && ['Last error', error, 'prose'],
+          waits.some((it) => it.failsSinceMs !== null) && ['Failing', error, 'word'],
         ]}
         isStacked
       />
       <Unknown reasons={unknown} />
+      {errors.length > 0 && <h2>Last errors</h2>}
+      {errors.map((it) => (
+        <LastError {...it} />
+      ))}
+    </>
+  )
+}
+
+function LastError({ partition, sinceMs, message, record, remedies, ...wait }: StoreError) {
+  return (
+    <>
+      <p>
+        <Mark tone="warn">
+          <strong>
+            In {waitName(wait)}
+            {partition !== null && `, partition ${partition}`}
+          </strong>
+          , since <Time ms={sinceMs} />
+        </Mark>
+        <br />
+        {message}
+        {record && (
+          <>
+            <br />
+            <RecordLink {...record}>
+              The record at offset {number(record.offset)} of {record.topic}-{record.partition}
+            </RecordLink>
+          </>
+        )}
+      </p>
+      {remedies.map(({ purpose, command }) => (
+        <>
+          <div class="soft">{purpose}:</div>
+          <pre>{command}</pre>
+        </>
+      ))}
     </>
   )
 }
@@ -232,8 +271,13 @@ function Rows({ log, shown: { names: listed, found } }: { log: string; shown: St
               : `No key in ${place} contains "${search}".`
           }
           columns={[
-            ['Key', opener, 'name'],
+            [found.rows.every((it) => it.sentAtMs !== null) ? 'Id' : 'Key', opener, 'name'],
             table === '' && ['Table', (it) => it.table, 'word'],
+            found.rows.some((it) => it.messageKey !== null) && [
+              'Message key',
+              (it) => excerpt(it.messageKey ?? '', KEY_CHARS),
+              'code',
+            ],
             found.rows.some((it) => it.sentAtMs !== null) && ['Sent', sent],
             found.rows.some((it) => it.dueMs !== null) && [
               'Due',
@@ -250,6 +294,11 @@ function Rows({ log, shown: { names: listed, found } }: { log: string; shown: St
         <Dialog title={`Row of ${opened.table}`} isWide onClose={() => setOpened(null)}>
           <h3>{opened.sentAtMs === null ? 'Key' : 'Id of the message'}</h3>
           <pre tabIndex={0}>{opened.key}</pre>
+          {opened.messageKey !== null && [
+            <h3>Key</h3>,
+            <pre tabIndex={0}>{opened.messageKey}</pre>,
+          ]}
+          <HeaderTable headers={opened.headers} />
           <h3>Value</h3>
           <WholeValue value={opened.value} />
           {opened.value.isCut && (

@@ -4,7 +4,7 @@ import { Outcome } from '../parts/actions.tsx'
 import { Dialog, Field, Form, Input, Select } from '../parts/controls.tsx'
 import { PositionInput, usePosition } from '../parts/position.tsx'
 import { Table } from '../parts/table.tsx'
-import { Problem } from '../parts/text.tsx'
+import { Mark, Problem } from '../parts/text.tsx'
 import { ask, change, useTask } from '../state/calls.ts'
 import type { Done, OffsetMove } from '../state/contract.ts'
 import { download } from '../state/download.ts'
@@ -101,10 +101,16 @@ function Preview({ group, isQueue, moves }: OfGroup & { moves: OffsetMove[] }) {
         {count(moves.length, 'partition')} (counted in offsets).
         {uncommitted > 0 &&
           ` These figures leave out ${count(uncommitted, 'partition')} without a commit, which would get one.`}
-        {outside > 0 &&
-          ` The file has ${count(outside, 'offset')} outside the log: the nearer end is taken.`}
         {isQueue && ' A queue also forgets which later records are done, and delivers them again.'}
       </p>
+      {outside > 0 && (
+        <p>
+          <Mark tone="warn">
+            The offset is out of range in {count(outside, 'partition')}: the nearer end of the log
+            is taken.
+          </Mark>
+        </p>
+      )}
       <Table
         label="Planned offsets"
         rows={moves.slice(0, PAGE_ROWS)}
@@ -115,6 +121,7 @@ function Preview({ group, isQueue, moves }: OfGroup & { moves: OffsetMove[] }) {
             (it) => (it.current === null ? 'nothing committed' : number(it.current)),
             'number',
           ],
+          outside > 0 && ['Asked for', (it) => number(it.asked ?? it.offset), 'number'],
           ['After the move', (it) => number(it.offset), 'number'],
         ]}
       />

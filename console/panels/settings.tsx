@@ -19,6 +19,8 @@ type Row = Settings['rows'][number]
 type Properties = ReadonlyMap<string, string>
 
 const FILE_BYTES_MAX = 1024 * 1024
+/** These decide when records are deleted, so they are listed also with their defaults. */
+const RETENTION = /^(log\.)?(retention\.(ms|hours|bytes)|cleanup\.policy)$/
 
 export function SettingsPanel() {
   const topic = useParam('topic')
@@ -123,7 +125,9 @@ function SettingTable({
     4 * Number(differsFromFile(row, file)) + 2 * Number(isIdle(row)) + Number(differs(row))
   const shown = rows
     .filter((row) =>
-      search ? row.key.includes(search) : showsAll || isSet(row) || file?.has(row.key),
+      search
+        ? row.key.includes(search)
+        : showsAll || isSet(row) || RETENTION.test(row.key) || file?.has(row.key),
     )
     .sort((a, b) => rank(b) - rank(a))
   const foreign = [...(file?.keys() ?? [])].filter((key) => !rows.some((row) => row.key === key))

@@ -128,7 +128,7 @@ function aboutJob(queue: string, kind: JobAction, job: ListedJob): Question {
     return {
       action: 'Run the job now',
       consequence: sentence('becomes due now, and keeps its id, headers and attempts.'),
-      run: () => change('runJob', { queue, id }),
+      run: () => change('runJob', { queue, id, token }),
       isHarmless: true,
     }
   }

@@ -1,12 +1,22 @@
 /** The state and the history of the job with an id. */
 import { Search } from '../parts/controls.tsx'
 import { Table } from '../parts/table.tsx'
-import { Loaded, Time } from '../parts/text.tsx'
+import { Loaded, Mark, Time } from '../parts/text.tsx'
 import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import { count, number } from '../state/format.ts'
-import { useListQuery } from '../state/route.ts'
+import { href, useListQuery } from '../state/route.ts'
 import { SEARCH_EVERY_MS } from './parts.tsx'
+
+const OTHERS = [
+  ['dead', 'dead letter'],
+  ['waiting', 'waiting job'],
+  ['delayed', 'delayed job'],
+] as const
+
+function isFailure({ outcome }: { outcome: string }): boolean {
+  return outcome === 'failed' || outcome === 'dead'
+}
 
 export function FindJob({ queue, changes }: { queue: string; changes: number }) {
   const { search } = useListQuery()
@@ -28,7 +38,7 @@ function Found({ queue, id, changes }: { queue: string; id: string; changes: num
   )
   return (
     <Loaded live={live}>
-      {({ status, history, notes }) => (
+      {({ status, others, history, notes }) => (
         <>
           {status === null ? (
             <p>
@@ -39,10 +49,21 @@ function Found({ queue, id, changes }: { queue: string; id: string; changes: num
             <p>
               Job <code>{id}</code> is <strong>{status.state}</strong>{' '}
               {status.dueMs === null ? 'since' : 'until'}{' '}
-              <Time ms={status.dueMs ?? status.sinceMs} />, after{' '}
-              {count(status.attempts, 'failed attempt')}.
+              <Time ms={status.dueMs ?? status.sinceMs} />
+              {status.attempts > 0 && `, after ${count(status.attempts, 'failed attempt')}`}.{' '}
+              {history.filter(isFailure).length > status.attempts &&
+                'The history also has failures of other jobs with this id, or from before a dead letter was run again.'}
             </p>
           )}
+          {OTHERS.filter(([show]) => others[show] > 0).map(([show, noun]) => (
+            <p>
+              <Mark tone={show === 'dead' ? 'warn' : 'calm'}>
+                The queue also has{' '}
+                <a href={href('queue', { queue, show, q: id })}>{count(others[show], noun)}</a> with
+                this id.
+              </Mark>
+            </p>
+          ))}
           <Table
             label="History"
             rows={history}

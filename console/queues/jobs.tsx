@@ -13,7 +13,7 @@ import { session } from '../state/live.ts'
 import { useListQuery } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import type { JobAction, OnAction } from './actions.tsx'
-import { excerpt, SEARCH_EVERY_MS, WholeValue } from './parts.tsx'
+import { excerpt, HeaderTable, SEARCH_EVERY_MS, WholeValue } from './parts.tsx'
 import { sourcesText } from './state.ts'
 
 const CANCEL = [['Cancel', 'cancel']] as const
@@ -31,14 +31,15 @@ const STATES = {
     list: 'Delayed jobs',
     one: 'Delayed job',
     time: 'Due at',
-    about: 'Jobs that wait for their time, or for their next attempt.',
+    about: 'Jobs that wait for their time, or for their next attempt, the next one first.',
     actions: [['Run now', 'run'], ...CANCEL],
   },
   dead: {
     list: 'Dead letters',
     one: 'Dead letter',
     time: 'Given up',
-    about: 'Jobs that have failed for good. They stay until you run them again or delete them.',
+    about:
+      'Jobs that have failed for good, the oldest first. They stay until you run them again or delete them.',
     actions: [
       ['Run again', 'retry'],
       ['Delete', 'delete'],
@@ -60,9 +61,9 @@ export function Jobs(props: Props) {
   const live = useAnswer(
     (query, signal) => read('jobs', query, signal),
     { queue: detail.queue, state, search, limit },
-    // A search may read every job, so it rests between two runs, however the queue moves.
-    search === ''
-      ? { version: `${changes} ${versionOf(detail, state)}` }
+    // A search and the other lists may read every job, so they rest between two runs.
+    search === '' && state === 'waiting'
+      ? { version: `${changes} ${versionOf(detail)}` }
       : { version: `${changes}`, everyMs: SEARCH_EVERY_MS },
   )
   const mayChange = useStore(session)?.noChanges === null
@@ -105,11 +106,8 @@ function actionsOn(state: JobState, isForeign: boolean) {
 }
 
 /** Changes when the list may have. Jobs can pass through a queue whose counts stay the same. */
-function versionOf(detail: JobQueueDetail, state: JobState): string {
-  return JSON.stringify([
-    detail[state],
-    state === 'dead' ? detail.letterEnds : [detail.rates, detail.running],
-  ])
+function versionOf({ waiting, rates, running }: JobQueueDetail): string {
+  return JSON.stringify([waiting, rates, running])
 }
 
 function columnsOf(
@@ -181,22 +179,7 @@ function WholeJob(props: Props & { job: ListedJob; onClose: () => void }) {
       {error !== null && [<h3>Error</h3>, <pre tabIndex={0}>{error}</pre>]}
       <h3>Value</h3>
       <WholeValue value={value} />
-      {headers.total > 0 && <h3>Headers</h3>}
-      <Table
-        label="Headers"
-        rows={headers.rows}
-        columns={[
-          ['Name', (it) => it.key, 'code'],
-          [
-            'Value',
-            (it) => (it.value ? it.value.text + (it.value.isCut ? '…' : '') : 'null'),
-            'code',
-          ],
-        ]}
-      />
-      {headers.total > headers.rows.length && (
-        <p class="soft">{number(headers.total - headers.rows.length)} more are left out.</p>
-      )}
+      <HeaderTable headers={headers} />
       {stack !== null && [<h3>Stack</h3>, <pre tabIndex={0}>{stack}</pre>]}
       <IfAllowed>
         <div class="controls">

@@ -1,6 +1,7 @@
 /** What the pages of the job queues share. */
 import { indentJson, isJson } from '../decode/bytes.ts'
-import type { JobQueueRow, JobValue } from '../state/contract.ts'
+import { Table } from '../parts/table.tsx'
+import type { JobQueueRow, JobValue, ListedJob } from '../state/contract.ts'
 import { number, size } from '../state/format.ts'
 
 const EXCERPT_CHARS = 200
@@ -15,6 +16,29 @@ export function rateText(row: JobQueueRow, name: 'incoming' | 'finished'): strin
 /** As much of a text as one line of a table can show. */
 export function excerpt(text: string, length = EXCERPT_CHARS): string {
   return text.length > length ? `${text.slice(0, length)}…` : text
+}
+
+export function HeaderTable({ headers }: Pick<ListedJob, 'headers'>) {
+  return (
+    <>
+      {headers.total > 0 && <h3>Headers</h3>}
+      <Table
+        label="Headers"
+        rows={headers.rows}
+        columns={[
+          ['Name', (it) => it.key, 'code'],
+          [
+            'Value',
+            (it) => (it.value ? it.value.text + (it.value.isCut ? '…' : '') : 'null'),
+            'code',
+          ],
+        ]}
+      />
+      {headers.total > headers.rows.length && (
+        <p class="soft">{number(headers.total - headers.rows.length)} more are left out.</p>
+      )}
+    </>
+  )
 }
 
 export function WholeValue({ value }: { value: JobValue | null }) {

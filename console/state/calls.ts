@@ -1,5 +1,5 @@
 /** Calls to the back end that are made once. Each rejects with a message for the user. */
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import type { Changes, MessageCalls, Questions } from './contract.ts'
 
 type Caller<Table extends Record<keyof Table, { query: unknown; value: unknown }>> = <
@@ -42,16 +42,19 @@ export interface Task<T> {
   readonly error?: string
   /** Repeats a change that was refused because it would break a log or a queue. */
   readonly force?: (() => void) | undefined
-  /** Does nothing while the last run is busy, so a double click acts once. */
+  /** Does nothing while the last run is busy. */
   readonly run: (work: () => Promise<T>) => void
 }
 
 export function useTask<T>(): Task<T> {
   const [state, setState] = useState<Omit<Task<T>, 'run'>>({})
+  const isRunning = useRef(false)
   const run = (work: () => Promise<T>): void => {
-    if (state.isBusy) return
+    if (isRunning.current) return
+    isRunning.current = true
     setState({ isBusy: true })
-    work().then(
+    const running = work().finally(() => (isRunning.current = false))
+    running.then(
       (result) => setState({ result }),
       ({ message, forced }: Error & { forced?: () => Promise<T> }) =>
         setState({ error: message, force: forced && (() => run(forced)) }),

@@ -149,15 +149,17 @@ test(
     await change('pauseQueue')
     const ran: string[] = []
     mails.work(({ id }) => void ran.push(id))
-    await change('cancelJob', { id: 'large' })
-    await expect(change('cancelJob', { id: 'large' })).rejects.toThrow('no longer in the queue')
+    const [large] = (await consoleOf(world).read('jobs', { state: 'waiting', search: 'large' }))
+      .rows
+    await change('cancelJob', large)
+    await expect(change('cancelJob', large)).rejects.toThrow('no longer in the queue')
     expect(await consoleOf(world).read('job', { id: 'large' })).toMatchObject({
       status: { state: 'cancelled' },
     })
     await change('runSchedule', { name: 'report' })
     const [run] = (await consoleOf(world).read('jobs', { state: 'waiting', search: 'report@' }))
       .rows
-    await change('cancelJob', { id: run?.id })
+    await change('cancelJob', run)
     await change('removeSchedule', { name: 'report' })
     await expect(change('removeSchedule', { name: 'report' })).rejects.toThrow('removed already')
     await change('retryLetters', { id: 'bad', ends: [] })
@@ -250,7 +252,7 @@ test(
 
     const [a, b] = (await read('jobs', { state: 'dead' })).rows
     await change('deleteLetters', { id: 'same', origin: b?.origin, ends: [] })
-    expect(await valuesIn('dead')).toEqual(['c', 'a'])
+    expect(await valuesIn('dead')).toEqual(['a', 'c'])
     await change('retryLetters', { id: 'same', origin: a?.origin, ends: [] })
     expect([await valuesIn('dead'), await valuesIn('waiting')]).toEqual([['c'], ['a']])
 

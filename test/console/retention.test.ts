@@ -32,6 +32,14 @@ test('a retention needs its unit, and its preview counts the records that would 
     expect(await plan('retention.bytes', '1B')).toContain('up to 4 records')
     expect(await plan('retention.bytes', '1MB')).toContain('deletes none')
     expect(await plan('cleanup.policy', 'compact')).toContain('all records but the last')
+    expect(await plan('retention.ms', '-1')).toContain('deletes none')
+    for (const key of ['retention.ms', 'retention.bytes'])
+      for (const value of ['', ' ', 'abc', '-5', '-5d', '-1.5']) {
+        await expect(plan(key, value)).rejects.toThrow(`Cannot set ${key}`)
+        await expect(plan(`log.${key}`, value, null)).rejects.toThrow(`Cannot set log.${key}`)
+      }
+    await expect(plan('cleanup.policy', 'abc')).rejects.toThrow('Cannot set cleanup.policy')
+    await expect(plan('log.retention.hours', 'abc', null)).rejects.toThrow('Cannot set')
     // The topic's own retention stays.
     expect(await plan('log.retention.ms', '7ms', null)).toContain('deletes none')
     expect(await plan('log.retention.bytes', '1B', null)).toContain('up to 4 records of orders')

@@ -1,6 +1,8 @@
 /** The console's route for stores, on a simulated node and with the rights of its users. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { troublesOf } from '../../console/state/stores.ts'
+import { createTopic, deleteRecords, deleteTopics } from '../../src/client/admin/index.ts'
+import { Producer } from '../../src/client/producer/index.ts'
 import type { LogRecord } from '../../src/machine/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
 import { Reader } from '../../src/replicated/partition/reader.ts'
@@ -172,7 +174,7 @@ test(
         onEvent() {},
       },
     )
-    await shop.transact((tx) => tx.send('mails', 'hello'))
+    const id = await shop.transact((tx) => tx.send('mails', 'hello'))
     await world.sleep(5_000)
     await shop.transact((tx) => tx.set('users', 'ada', 'x'.repeat(8_000)))
     await shop.close()
@@ -190,6 +192,78 @@ test(
     expect((await view('topic', { topic: 'shop' })).owner).toMatchObject({ isStore: true })
     // An error may quote a message, and not every visitor may see those.
     expect(JSON.stringify([rows, await view('log')])).not.toContain('secret')
-    expect((await read('logChanges')).errors[0]?.message).toContain('secret')
+    const [error] = (await read('logChanges')).errors
+    expect(error?.message).toContain('secret')
+    expect(error?.remedies).toMatchObject([{ command: `highwater store discard shop mails ${id}` }])
+  }),
+)
+
+test(
+  'an inbox has an error for each partition that is stuck, with its record and the whole command',
+  RightsWorld.with(async (world) => {
+    const client = world.client()
+    await createTopic(client, { name: 'usage', partitions: 3 })
+    const options = { acks: -1, codec: 'gzip', compressionLevel: null, idempotence: 'off' } as const
+    const producer = await Producer.open(client, 'usage', options)
+    for (const [partition, values] of ['bad', 'good bad', 'good good bad'].entries())
+      for (const value of values.split(' '))
+        producer.add({ key: null, value: Buffer.from(value), headers: [], partition })
+    await producer.flush()
+    const shop = await openReplicatedStore(world.client(), 'shop', {
+      tables: [],
+      inboxes: {
+        usage: {
+          ordered: false,
+          apply(_: unknown, { value }: { value: unknown }) {
+            if (String(value) === 'bad') throw new Error('no such meter')
+          },
+        },
+      },
+      onEvent() {},
+    })
+    await world.sleep(10_000)
+    await shop.close()
+    const readErrors = async () => {
+      await world.sleep(1_000)
+      const { errors } = await backEndOf(world, DEFAULTS).read('logChanges')
+      return errors.map(({ record, remedies }) => [
+        record?.offset,
+        ...remedies.map((it) => it.command),
+      ])
+    }
+    const seek = (partition: number, to: string | number) =>
+      `highwater store seek shop usage --partition ${partition} --to ${to}`
+    const skips = [0, 1, 2].map((partition) => [partition, seek(partition, partition + 1)])
+    expect(await readErrors()).toEqual(skips)
+
+    await deleteRecords(client, [{ topic: 'usage', partition: 1, newStart: 2 }])
+    expect(await readErrors()).toEqual([skips[0], [undefined, seek(1, 'start')], skips[2]])
+
+    await deleteTopics(client, [{ name: 'usage' }])
+    await world.sleep(1_000)
+    await createTopic(client, { name: 'usage', partitions: 3 })
+    expect((await readErrors())[2]).toEqual([undefined, seek(2, 'start --ids same'), seek(2, 2)])
+  }),
+)
+
+test(
+  "an outbox's messages have their key and headers, also timed ones",
+  RightsWorld.with(async (world) => {
+    const shop = await openReplicatedStore<{ mails: Outbox<string> }>(world.client(), 'shop', {
+      tables: [],
+      outboxes: { mails: {} },
+    })
+    const headers = { tenant: 'acme' }
+    await shop.transact((tx) => {
+      tx.send('mails', 'plain')
+      tx.send('mails', 'now', { key: 'ada', headers })
+      tx.send('mails', 'later', { key: 'k'.repeat(600), at: world.io.clock.wallMs() + 60_000 })
+    })
+    const { shown } = await backEndOf(world, DEFAULTS).read('store')
+    expect(shown?.found.rows).toMatchObject([
+      { messageKey: null, headers: { total: 0 } },
+      { messageKey: 'ada', headers: { rows: [{ key: 'tenant', value: { text: 'acme' } }] } },
+      { messageKey: `${'k'.repeat(500)}…` },
+    ])
   }),
 )

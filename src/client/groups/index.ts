@@ -1,4 +1,4 @@
-export { readCommand } from './commands.ts'
+export { commandLine, readCommand } from './commands.ts'
 export { queueDelayedBy } from '../admin/delay-group.ts'
 export { isOutboxGroup } from '../admin/outbox-group.ts'
 export { COMMIT_INTERVAL_MS, diagnose } from './diagnose.ts'

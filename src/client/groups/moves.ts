@@ -26,7 +26,7 @@ export interface Move extends TopicPartition {
   readonly offset: number | null
   /** Kafka's name of a refusal, or `NO_COMMITTED_OFFSET` for a shift with nothing to start from. */
   readonly error: string | null
-  /** The offset of an imported line, if it lies outside the log. */
+  /** The offset that was typed or imported, if it lies outside the log. */
   readonly asked?: number
 }
 
@@ -71,7 +71,9 @@ export async function planReset(
     if (!targets.has(name) && start < end)
       return { ...partition, current: null, offset: null, error: 'NO_COMMITTED_OFFSET' }
     const offset = within(targets.get(name) ?? start, { start, end })
-    return { ...partition, current: current.get(name) ?? null, offset, error: null }
+    const move = { ...partition, current: current.get(name) ?? null, offset, error: null }
+    const isOutside = target.kind === 'offset' && target.offset !== offset
+    return isOutside ? { ...move, asked: target.offset } : move
   })
 }
 

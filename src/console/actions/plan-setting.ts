@@ -6,9 +6,10 @@ import { nullOnError } from '../../client/index.ts'
 import { listOffsets, listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { TopicFacts } from '../../durability/index.ts'
 import type { LogSize } from '../../http/index.ts'
+import { brokerConfig, parseConfig, topicConfig } from '../../metadata/index.ts'
 import type { Questions } from '../contract/index.ts'
 import { topicFacts } from '../core/cluster.ts'
-import { namesOf, topicName } from '../core/endpoint.ts'
+import { BadRequest, namesOf, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { plainValue } from './configure.ts'
 import { topicDefaults } from './create-topic.ts'
@@ -22,7 +23,7 @@ export const planSetting: Endpoint<Questions['planSetting']> = {
   query: v.object({ topic: v.nullable(topicName), key: v.string(), value: v.nullable(v.string()) }),
   async run(context, { topic, key: named, value: text }) {
     const key = topic === null ? named.replace(/^log\./, '') : named
-    const value = text === null ? null : plainValue(named, text)
+    const value = text === null ? null : checkedValue(topic, named, text)
     // What a broker falls back on is in its file.
     if (!KEYS.includes(key) || (topic === null && value === null)) return { sentence: UNCOUNTED }
     let reason = ''
@@ -32,6 +33,21 @@ export const planSetting: Endpoint<Questions['planSetting']> = {
     )
     return { sentence: sentence ?? `${UNCOUNTED}. They could not be counted: ${reason}` }
   },
+}
+
+/** Returns the value in Kafka's form. Throws BadRequest if the setting cannot have it. */
+function checkedValue(topic: string | null, key: string, text: string): string {
+  const value = plainValue(key, text)
+  const definition = topic === null ? brokerConfig(key) : topicConfig(key)
+  // Kafka takes any negative size as "no limit", but whoever types -5 has made a mistake.
+  if (/^(log\.)?retention\.(ms|bytes)$/.test(key) && !/^(-1|\+?\d+)$/.test(value.trim())) {
+    const found = text.trim() === '' ? 'nothing' : `'${text}'`
+    const wanted = key.endsWith('.ms') ? 'a duration such as 7d' : 'a size such as 1GiB'
+    throw new BadRequest(`Cannot set ${key}: found ${found}, wanted ${wanted}, or -1 for no limit`)
+  }
+  const parsed = definition && parseConfig(key, definition, value)
+  if (parsed?.ok === false) throw new BadRequest(parsed.problem.message)
+  return value
 }
 
 async function describeLoss(

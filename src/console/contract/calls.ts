@@ -70,7 +70,7 @@ export interface Changes extends AccessChanges {
   retryLetters: { query: LetterChoice; value: Done }
   deleteLetters: { query: LetterChoice; value: Done }
   cancelJob: { query: { queue: string; id: string; token?: number | undefined }; value: Done }
-  runJob: { query: { queue: string; id: string }; value: Done }
+  runJob: { query: { queue: string; id: string; token?: number | undefined }; value: Done }
   cancelAllJobs: { query: { queue: string }; value: Done }
   pauseQueue: { query: { queue: string }; value: Done }
   resumeQueue: { query: { queue: string }; value: Done }
@@ -104,7 +104,7 @@ export interface OffsetMove {
   /** Null: the group has committed nothing here. */
   current: number | null
   offset: number
-  /** The offset of an imported line, if it lies outside the log. */
+  /** The offset that was typed or imported, if it lies outside the log. */
   asked?: number | undefined
 }
 

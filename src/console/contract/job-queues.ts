@@ -80,13 +80,15 @@ export interface JobValue {
 
 export interface JobList {
   rows: readonly ListedJob[]
-  /** More jobs match. They are not counted, since that would read them all. */
+  /** More jobs match. They are not counted. */
   hasMore: boolean
 }
 
 export interface JobDescription {
   /** Null: the job has no row, and is in no list. */
   status: { state: string; attempts: number; sinceMs: number; dueMs: number | null } | null
+  /** How many other jobs with that id each list has. */
+  others: Readonly<Record<JobState, number>>
   history: ReadonlyArray<{
     outcome: string
     attempt: number | null

@@ -2,7 +2,7 @@
  * The types for replicated logs. An error's text may quote a log's data, so only {@link LogCalls}
  * return such texts.
  */
-import type { JobValue } from './job-queues.ts'
+import type { JobValue, ListedJob } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { Service } from './topics.ts'
 
@@ -20,7 +20,7 @@ export interface LogCalls {
       cause: string | null
       snapshotCause: string | null
       /** The last errors of a store. */
-      errors: ReadonlyArray<Pick<StoreWait, 'kind' | 'name'> & { message: string }>
+      errors: readonly StoreError[]
       changes: readonly LogChange[]
       unknown: readonly string[]
     }
@@ -70,6 +70,16 @@ export interface StoreWait {
   sinceMs: number | null
   isOverdue: boolean
   failsSinceMs: number | null
+}
+
+export interface StoreError extends Pick<StoreWait, 'kind' | 'name'> {
+  /** Null unless one partition of an inbox fails. */
+  partition: number | null
+  sinceMs: number
+  message: string
+  /** The record that an inbox cannot apply. */
+  record: { topic: string; partition: number; offset: number } | null
+  remedies: ReadonlyArray<{ purpose: string; command: string }>
 }
 
 export interface LogDetail extends LogRow {
@@ -132,4 +142,8 @@ export interface StoreRow {
   sentAtMs: number | null
   /** Null unless it is a timed message. */
   dueMs: number | null
+  /** Null unless it is a message with a key. Cut if it is long. Bytes are in hex. */
+  messageKey: string | null
+  /** The first headers of a message. Long names and values are cut. */
+  headers: ListedJob['headers']
 }

@@ -7,6 +7,7 @@ import type { LogCalls } from '../contract/index.ts'
 import { natural, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { readingsOf } from '../core/stores.ts'
+import { errorsOf } from './store-errors.ts'
 
 export const logChanges: Endpoint<LogCalls['logChanges']> = {
   query: v.object({
@@ -27,15 +28,7 @@ export const logChanges: Endpoint<LogCalls['logChanges']> = {
     })
     const waits = (await readingsOf(cluster, [log])).get(log)?.status?.waits ?? []
     return {
-      errors: waits.flatMap(({ kind, name, error }) =>
-        error
-          ? {
-              kind,
-              name,
-              message: error.id ? `Message ${error.id}: ${error.message}` : error.message,
-            }
-          : [],
-      ),
+      errors: waits.flatMap((wait) => errorsOf(log, wait)),
       cause: stop?.message ?? null,
       snapshotCause: snapshotFailure?.message ?? null,
       changes,

@@ -13,6 +13,7 @@ import type { ShownRow, StoreContents } from '../../store/description/index.ts'
 import type { LogCalls, StoreQuery, StoreRow, StoreShown } from '../contract/index.ts'
 import { BadRequest, firstOf, matches, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { shownHeaders, shownValue } from './shown.ts'
 
 const MIB = 1024 * 1024
 const LIMITS = {
@@ -121,11 +122,23 @@ function unquoted(text: string): string {
 function rowOf(table: string, { key, text, message }: ShownRow, valueLength: number): StoreRow {
   const keyStart = startOf(message?.id ?? key, KEY_LENGTH_MAX)
   const start = startOf(text, valueLength)
+  const shownKey =
+    message?.key === undefined ? null : shownValue(bytesOf(message.key), KEY_LENGTH_MAX)
+  const headers = (message?.headers ?? []).map(([name, value]) => ({
+    key: name,
+    value: value === null ? null : bytesOf(value),
+  }))
   return {
     table,
     key: `${keyText(keyStart)}${key.length > KEY_LENGTH_MAX ? '…' : ''}`,
     value: { text: start, sizeBytes: Buffer.byteLength(text), isCut: start.length < text.length },
     sentAtMs: message?.sentAtMs ?? null,
     dueMs: message?.dueMs ?? null,
+    messageKey: shownKey && `${shownKey.text}${shownKey.isCut ? '…' : ''}`,
+    headers: shownHeaders(headers),
   }
+}
+
+function bytesOf(stored: string | { readonly base64: string }): Buffer {
+  return typeof stored === 'string' ? Buffer.from(stored) : Buffer.from(stored.base64, 'base64')
 }

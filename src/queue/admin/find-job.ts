@@ -1,33 +1,43 @@
 /**
- * Searches a queue's delayed jobs, waiting jobs and dead letters for a job that has no row in the
- * shared state. Throws QueueError and the client's errors.
+ * Searches a queue's delayed jobs, waiting jobs and dead letters for an id. The shared state
+ * describes only the newest job with a custom id, and no job with a generated id.
  */
-import type { ClusterClient } from '../../client/index.ts'
 import type { JobStatus } from '../api.ts'
 import type { StoredJob } from '../storage/backlog.ts'
-import { readDeadLetters } from '../storage/dead-letters.ts'
-import { isGeneratedId } from '../storage/job-record.ts'
-import type { QueueLayout } from '../storage/layout.ts'
-import type { QueueAdmin } from './queue-admin.ts'
 
-/** Null if it is in none of them: it runs, has ended, or never existed. */
-export async function findListedJob(
-  client: ClusterClient,
-  layout: QueueLayout,
-  admin: QueueAdmin,
-  id: string,
-  signal: AbortSignal,
-): Promise<JobStatus | null> {
-  // A waiting job with a custom id has a row. This order finds a job that moves during the search.
-  const states = isGeneratedId(id) ? (['delayed', 'waiting', 'dead'] as const) : (['dead'] as const)
-  for (const state of states) {
-    const list: AsyncIterable<Pick<StoredJob, 'job' | 'timestampMs'>> =
-      state === 'dead' ? readDeadLetters(client, layout) : admin.jobs(state)
-    for await (const { job, timestampMs: sinceMs } of list) {
-      signal.throwIfAborted()
+type ListName = 'delayed' | 'waiting' | 'dead'
+type JobList = AsyncIterable<Pick<StoredJob, 'job' | 'timestampMs'>>
+
+export interface FoundJobs {
+  /** The newest job's row, or else the first job that is in a list. */
+  status: JobStatus | null
+  /** How many other jobs with that id each list has. */
+  readonly others: Record<ListName, number>
+}
+
+/**
+ * Adds the jobs of one list to `found`. Throws the signal's reason and the list's errors.
+ *
+ * @param token that of the row which `found.status` describes, if it has one
+ */
+export async function searchList(
+  found: FoundJobs,
+  { id, token }: { id: string; token: number | undefined },
+  state: ListName,
+  list: JobList,
+  signal?: AbortSignal,
+): Promise<void> {
+  // A job that has left a dead letter can still succeed, if a crash has duplicated the job.
+  let maySeeItself = found.status !== null && (state !== 'dead' || found.status.state === 'dead')
+  for await (const { job, timestampMs: sinceMs } of list) {
+    signal?.throwIfAborted()
+    if (job.id !== id) continue
+    const isItself =
+      token === undefined ? state === found.status?.state : job.claim?.token === token
+    if (found.status === null) {
       const dueMs = state === 'delayed' ? job.dueMs : null
-      if (job.id === id) return { id, state, attempts: job.attempts, sinceMs, dueMs }
-    }
+      found.status = { id, state, attempts: job.attempts, sinceMs, dueMs }
+    } else if (maySeeItself && isItself) maySeeItself = false
+    else found.others[state] += 1
   }
-  return null
 }

@@ -30,6 +30,16 @@ const ROUNDS_MAX = 6
 const STALL_MS = 60_000
 const POLL_MS = { min: 25, max: 500 }
 
+export interface JobChoice {
+  readonly id: string
+  /** That of the job's claim, or null for a job without a claim. Undefined: every job with the id. */
+  readonly token: number | null | undefined
+}
+
+export function isChosen(job: JobRecord, { id, token }: JobChoice): boolean {
+  return job.id === id && (token === undefined || token === (job.claim?.token ?? null))
+}
+
 interface OwnMover {
   readonly stop: AbortController
   readonly stopped: Promise<unknown>
@@ -50,11 +60,14 @@ export class EarlyRun {
   }
 
   /**
-   * Returns the ids that had a delayed job. Refresh the state first. Throws QueueError and the
+   * Returns the chosen jobs that were delayed. Refresh the state first. Throws QueueError and the
    * client's errors.
    */
-  async run(ids: ReadonlySet<string>): Promise<Set<string>> {
-    const jobs = await this.#findDelayed(({ id }) => ids.has(id))
+  async run(choices: readonly JobChoice[]): Promise<JobRecord[]> {
+    const byId = Map.groupBy(choices, ({ id }) => id)
+    const jobs = await this.#findDelayed(
+      (job) => byId.get(job.id)?.some((choice) => isChosen(job, choice)) ?? false,
+    )
     const sought = new Set(jobs.map(attemptKeyOf))
     try {
       for (let [round, left] = [0, jobs]; left.length > 0; round++) {
@@ -72,7 +85,7 @@ export class EarlyRun {
     }
     // The mover records this too, but does not wait for it.
     await this.#recordMoved(jobs.filter((job) => this.#mayRun(job)))
-    return new Set(jobs.map(({ id }) => id))
+    return jobs
   }
 
   /** Without their contents, and in the order of each level. */

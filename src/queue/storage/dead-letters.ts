@@ -44,7 +44,7 @@ export interface StoredDeadLetter extends JobFailure {
  */
 const GROUP_HEADER = '__dlq.errors.group'
 
-/** Yields the dead letters that exist at the call, oldest first. Throws the client's errors. */
+/** Yields the dead letters that exist at the call, in the topic's order. Throws the client's errors. */
 export async function* readDeadLetters(
   client: ClusterClient,
   layout: QueueLayout,

@@ -18,8 +18,18 @@ export interface Wait {
   readonly sinceMs: number | null
   /** The last one, without its stack, until its cause has gone. It may quote the program's data. */
   readonly error: StoredError | null
+  /** Only in an inbox whose partitions fail, by partition. `error` is the inbox's oldest error. */
+  readonly partitionErrors?: readonly PartitionError[]
   /** Only in an inbox: what it reads next. */
   readonly positions?: ReadonlyArray<{ partition: number; offset: number; topicId: string }>
+}
+
+export interface PartitionError extends Pick<StoredError, 'message' | 'sinceMs'> {
+  readonly partition: number
+  /** Of the record that cannot be applied. Null for any other error. */
+  readonly offset: number | null
+  /** The topic shows that only a seek helps: unread records were deleted, or the topic was created again. */
+  readonly obstacle?: 'deleted' | 'recreated'
 }
 
 export interface StoreBacklog {
@@ -56,6 +66,19 @@ export function withoutStack(message: string): string {
   return message.replaceAll(/\n {4}at .*|\n[ at]*$/g, '')
 }
 
+/**
+ * Only the error's text has the record's offset (inbox/applier.ts). The partition's position can lie
+ * before that record, at a transaction marker or in a gap that compaction has left.
+ */
+function failedOffsetOf(message: string): number | null {
+  const [, offset] = /^Cannot apply offset (\d+) /.exec(message) ?? []
+  return offset === undefined ? null : Number(offset)
+}
+
+function byPartition(a: { partition: number }, b: { partition: number }): number {
+  return a.partition - b.partition
+}
+
 type Counting = { -readonly [Key in keyof Wait]: Wait[Key] }
 
 /** Takes each row once, in any order. It keeps no message. */
@@ -68,9 +91,18 @@ export class WaitCounter {
     if (table === SEQUENCES_TABLE) return void this.#of(`outbox:${key}`)
     if (table === ERRORS_TABLE) {
       const [wait, error] = [this.#of(key), JSON.parse(text) as StoredError]
-      // Of an inbox whose partitions fail, that which has waited longest.
-      if (error.sinceMs < (wait.error?.sinceMs ?? Infinity))
-        wait.error = { ...error, message: withoutStack(error.message) }
+      const [message, { sinceMs }] = [withoutStack(error.message), error]
+      if (sinceMs < (wait.error?.sinceMs ?? Infinity)) wait.error = { ...error, message }
+      const [, , partition] = key.split(':')
+      if (wait.kind === 'inbox' && partition !== undefined) {
+        const own = {
+          partition: Number(partition),
+          offset: failedOffsetOf(message),
+          message,
+          sinceMs,
+        }
+        wait.partitionErrors = [...(wait.partitionErrors ?? []), own]
+      }
       return
     }
     const wait = this.#of(table)
@@ -96,11 +128,12 @@ export class WaitCounter {
         ([, it]) => it.kind !== 'inbox' || it.error !== null || this.#topicsInUse.has(it.name),
       )
       .sort(([a], [b]) => (a < b ? -1 : 1))
-    return sorted.map(([, { positions, ...wait }]) => ({
+    return sorted.map(([, { positions, partitionErrors, ...wait }]) => ({
       ...wait,
       // An error can outlast the message that has failed.
       error: wait.kind === 'outbox' && wait.count === 0 ? null : wait.error,
-      ...(positions && { positions: positions.toSorted((a, b) => a.partition - b.partition) }),
+      ...(positions && { positions: positions.toSorted(byPartition) }),
+      ...(partitionErrors && { partitionErrors: partitionErrors.toSorted(byPartition) }),
     }))
   }
 

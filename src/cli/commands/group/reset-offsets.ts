@@ -91,6 +91,10 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
       `Cannot reset offsets: group '${group}' has committed none; name topics with --topic`,
     )
   }
+  for (const { asked, offset, topic, partition } of planned) {
+    if (asked === undefined) continue
+    note(`offset ${asked} lies outside ${topic}-${partition}: the nearer end is ${offset}`)
+  }
   const checkOwners = options.execute ? guardOwners : noteOwners
   await checkOwners(client, options, [{ action: 'change the offsets of', group, places: planned }])
   if (!executed) await previewMoves(client, group, found, planned, options)

@@ -13,15 +13,22 @@ export function register(queue: Command): void {
     .addHelpText('after', examples('highwater queue job mails order-42'))
     .action((layout: QueueLayout, id: string, options: CommonOptions) =>
       runOnQueue(options, layout, async (admin) => {
-        const { status, history, notes } = await admin.describeJob(id)
-        const lines = [...(status === null ? [] : [statusLine(status)]), ...history.map(entryLine)]
-        if (options.format === 'json') printJson({ queue: layout.name, id, status, history })
+        const { status, others, history, notes } = await admin.describeJob(id)
+        const lines = [
+          ...(status === null ? [] : [statusLine(status)]),
+          ...Object.entries(others).flatMap(([state, count]) =>
+            count === 0 ? [] : `Also ${state}: ${counted(count, 'other job')} with this id`,
+          ),
+          ...history.map(entryLine),
+        ]
+        if (options.format === 'json')
+          printJson({ queue: layout.name, id, status, others, history })
         else for (const line of lines) printText(oneLine(line))
         for (const text of notes) note(oneLine(text))
         if (lines.length > 0) return
         note(
           oneLine(
-            `Cannot find job '${id}' of queue '${layout.name}'. A waiting job without an own id is only in 'highwater queue jobs'`,
+            `Cannot find job '${id}' of queue '${layout.name}'. A job with a generated id that runs or has ended is only in the history`,
           ),
         )
         failPartly()
@@ -31,7 +38,8 @@ export function register(queue: Command): void {
 
 function statusLine({ id, state, attempts, sinceMs, dueMs }: JobStatus): string {
   const time = dueMs === null ? `since ${isoTime(sinceMs)}` : `until ${isoTime(dueMs)}`
-  return `Job '${id}' is ${state} ${time}, after ${counted(attempts, 'failed attempt')}`
+  const failures = attempts === 0 ? '' : `, after ${counted(attempts, 'failed attempt')}`
+  return `Job '${id}' is ${state} ${time}${failures}`
 }
 
 function entryLine(entry: HistoryEntry): string {

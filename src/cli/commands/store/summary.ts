@@ -53,11 +53,14 @@ export async function printSummary(summary: StoreSummary): Promise<void> {
   const ofKind = Map.groupBy(waits, ({ kind }) => kind)
   await printUnlessEmpty('Timers', TIMERS, ofKind.get('timers'))
   await printUnlessEmpty('Inboxes', INBOXES, ofKind.get('inbox'))
-  await printUnlessEmpty(
-    'Last errors',
-    ERRORS,
-    waits.filter(({ error }) => error !== null),
-  )
+  await printUnlessEmpty('Last errors', ERRORS, waits.flatMap(errorsOf))
+}
+
+/** An inbox has a row for each partition that fails. */
+function errorsOf(wait: Wait): Wait[] {
+  const errors = (wait.partitionErrors ?? []).map(({ message, sinceMs }) => ({ message, sinceMs }))
+  const isListed = wait.error === null || errors.some((it) => it.message === wait.error?.message)
+  return [...(isListed ? [] : [wait]), ...errors.map((error) => ({ ...wait, error }))]
 }
 
 async function printUnlessEmpty<Row>(

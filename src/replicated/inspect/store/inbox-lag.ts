@@ -4,7 +4,7 @@ import { batchesOf, fetchOnce, isUnreadable } from '../../../client/consumer/ind
 import { checkError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { listStartAndEndOffsets } from '../../../client/offsets/index.ts'
-import type { Wait } from '../../../store/description/index.ts'
+import type { PartitionError, Wait } from '../../../store/description/index.ts'
 
 /** The time of the oldest record is taken from so many partitions: those that are furthest behind. */
 const DATED_MAX = 100
@@ -16,6 +16,12 @@ interface Unread {
   readonly leaderId: number
   readonly from: number
   readonly to: number
+}
+
+interface Obstacle {
+  readonly partition: number
+  readonly obstacle: NonNullable<PartitionError['obstacle']>
+  readonly cause: string
 }
 
 /**
@@ -35,37 +41,60 @@ export async function withInboxLags(
     const onMissing = ({ message }: { message: string }): void =>
       void unknown.push(`What waits in the inbox '${wait.name}': ${message}`)
     const lag = wait.positions && (await nullOnError(lagOf(client, wait, onMissing), onMissing))
-    const { obstacle, ...figures } = lag ?? {}
+    const { obstacles = [], ...figures } = lag ?? {}
     const known = earlier.find(({ kind, name }) => kind === wait.kind && name === wait.name)
-    const found = obstacle !== undefined && {
-      message: `It cannot go on, because ${obstacle}. Say where to go on with 'highwater store seek'`,
-      sinceMs: known?.error?.sinceMs ?? client.io.clock.wallMs(),
-    }
-    measured.push({ ...wait, ...figures, error: wait.error ?? (found || null) })
+    const sinceMs = known?.error?.sinceMs ?? client.io.clock.wallMs()
+    measured.push(withObstacles({ ...wait, ...figures }, obstacles, sinceMs))
   }
   return { waits: measured, unknown }
+}
+
+function withObstacles(wait: Wait, obstacles: readonly Obstacle[], sinceMs: number): Wait {
+  const errors = new Map(wait.partitionErrors?.map((it) => [it.partition, it]))
+  for (const { partition, obstacle, cause } of obstacles) {
+    const message = `It cannot go on, because ${cause}. Say where to go on with 'highwater store seek'`
+    errors.set(partition, {
+      partition,
+      offset: null,
+      message,
+      sinceMs,
+      ...errors.get(partition),
+      obstacle,
+    })
+  }
+  const partitionErrors = [...errors.values()].sort((a, b) => a.partition - b.partition)
+  const [first] = partitionErrors
+  if (first === undefined) return wait
+  return { ...wait, error: wait.error ?? { message: first.message, sinceMs }, partitionErrors }
 }
 
 async function lagOf(
   client: ClusterClient,
   { name: topic, positions = [] }: Wait,
   onMissing: (reason: { message: string }) => void,
-): Promise<Pick<Wait, 'count' | 'sinceMs'> & { obstacle: string | undefined }> {
+): Promise<Pick<Wait, 'count' | 'sinceMs'> & { obstacles: Obstacle[] }> {
   const [found] = (await client.metadata([topic])).topics
   checkError(found?.errorCode ?? -1, `describe topic '${topic}'`)
   if (found === undefined || positions.some(({ topicId }) => topicId !== found.topicId)) {
     onMissing({ message: "the topic was created again. 'highwater store seek' sets new positions" })
-    return { count: null, sinceMs: null, obstacle: 'the topic has been created again' }
+    const recreated = { obstacle: 'recreated', cause: 'the topic has been created again' } as const
+    const obstacles = positions
+      .filter(({ topicId }) => topicId !== found?.topicId)
+      .map(({ partition }) => ({ partition, ...recreated }))
+    return { count: null, sinceMs: null, obstacles }
   }
   const partitions = found.partitions.map((it) => ({ ...it, topic, partition: it.partitionIndex }))
   const ends = await listStartAndEndOffsets(client, partitions, 'read_committed')
   const offsets = new Map(positions.map((it) => [it.partition, it.offset]))
-  const gaps: string[] = []
+  const obstacles: Obstacle[] = []
   const unread = partitions
     .map((it): Unread => {
       const { start = 0, end = 0 } = ends.get(partitionName(it)) ?? {}
       const offset = offsets.get(it.partition) ?? 0
-      if (offset < start) gaps.push(`${offset} to ${start - 1} of partition ${it.partition}`)
+      if (offset < start) {
+        const cause = `the unread offsets ${offset} to ${start - 1} of partition ${it.partition} were deleted`
+        obstacles.push({ partition: it.partition, obstacle: 'deleted', cause })
+      }
       return { ...it, from: Math.max(start, offset), to: end }
     })
     .filter(({ from, to }) => from < to)
@@ -80,7 +109,7 @@ async function lagOf(
   for (const some of slices(unread.slice(0, DATED_MAX), FETCHES.atOnce))
     if ((await nullOnError(Promise.all(some.map(date)), onMissing)) === null) break
   const sinceMs = times.length === 0 ? null : Math.min(...times)
-  return { count, sinceMs, obstacle: gaps[0] && `the unread offsets ${gaps[0]} were deleted` }
+  return { count, sinceMs, obstacles }
 }
 
 /** Passes over markers and aborted records. The time is -1 if it finds none that it can read. */
