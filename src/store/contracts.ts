@@ -104,7 +104,11 @@ export interface InboxRecord {
  * refuses, the event `log.inbox.failed` reports that, and all that is later in the order waits for the retry.
  * To pass over a record, return, or give the inbox an `onFailure`.
  */
-export type InboxFunction<Tables> = (tx: Transaction<Tables>, record: InboxRecord) => void
+export interface InboxFunction<Tables> {
+  (tx: Transaction<Tables>, record: InboxRecord): void
+  /** Every function has this. Its usual type would keep TypeScript from inferring the parameters of the option `apply`. */
+  readonly apply: object
+}
 
 /** Any other option is refused. */
 export interface InboxOptions<Tables> {
