@@ -14,8 +14,10 @@ export function Transactions() {
   const live = useLive('transactions', query)
   const { value: hanging, error } = useLive('hanging', { ...query, everywhere })
   const stuck = hanging?.total ?? 0
+  const scope = live.value?.notes.length ? ' on the nodes that answer' : ''
   const open =
-    live.value && `${count(live.value.open, 'open transaction')}${query.search && ' found'}.`
+    live.value &&
+    `${count(live.value.open, 'open transaction')}${query.search && ' found'}${scope}.`
   return (
     <>
       <Lead

@@ -20,7 +20,7 @@ import { Conditions, useFilter } from './conditions.tsx'
 import { Excerpt } from './content.tsx'
 import { Detail, idOf } from './detail.tsx'
 import { judge } from './judge.ts'
-import { LeaderNews, Progress } from './progress.tsx'
+import { Gaps, LeaderNews, Progress } from './progress.tsx'
 import { Reader } from './reader.ts'
 import { TransactionMark } from './transaction.tsx'
 
@@ -117,9 +117,10 @@ function Results({
   const open = useParam('open')
   // The id of the topic that has taken the place of the one that was shown.
   const [successor, setSuccessor] = useState('')
+  const [reloads, setReloads] = useState(0)
   const reader = useMemo(
     () => new Reader(query, { read, judge: (it) => judge(it, filter, decoding) }),
-    [JSON.stringify(query), decoding, successor],
+    [JSON.stringify(query), decoding, successor, reloads],
   )
   const reading = useStore(reader.state)
   const { value: ends, error } = useLive('ends', { topic, partition })
@@ -148,6 +149,7 @@ function Results({
             <Mark tone="warn">The topic was deleted and created again. This is the new one.</Mark>
           </p>
         )}
+        <Gaps reading={reading} onReload={() => setReloads(reloads + 1)} />
         <LeaderNews key={successor} ends={ends} />
         <Progress topic={topic} reader={reader} reading={reading} ends={ends} filter={filter} />
         <Table

@@ -8,6 +8,8 @@ import { count, duration, number } from '../state/format.ts'
 import { Export } from './export.tsx'
 import type { Reader, Reading } from './reader.ts'
 
+const PARTITIONS_NAMED_MAX = 10
+
 interface Props {
   topic: string
   reader: Reader
@@ -48,6 +50,7 @@ export function Progress({ topic, reader, reading, ends, filter }: Props) {
         `Reading all takes about ${duration(left / offsetsPerMs)}. `}
       {!isBusy &&
         !problem &&
+        reading.unreadable.length + reading.unconfirmed.length === 0 &&
         scanned + left + behind === 0 &&
         (filter.sinceMs === undefined
           ? 'There is nothing here yet. Produce a record, or follow the topic.'
@@ -70,6 +73,33 @@ export function Progress({ topic, reader, reading, ends, filter }: Props) {
         `${count(uncommitted, 'newer record is', 'newer records are')} not committed yet: no consumer sees them.`}
     </p>
   )
+}
+
+/** Names the partitions that the list lacks, or whose newest records it may lack. */
+export function Gaps({ reading, onReload }: { reading: Reading; onReload: () => void }) {
+  const { unreadable, unconfirmed } = reading
+  if (unreadable.length + unconfirmed.length === 0) return null
+  const byProblem = Map.groupBy(unreadable, ({ problem }) => problem)
+  return (
+    <p role="status">
+      {Array.from(byProblem, ([problem, alike]) => (
+        <>
+          <Mark tone="bad">The list lacks {partitionsText(alike.map((it) => it.partition))}.</Mark>{' '}
+          {problem.replace(/\.$/, '')}.<br />
+        </>
+      ))}
+      {unconfirmed.length > 0 &&
+        `Newer records may exist in ${partitionsText(unconfirmed)}: the leader cannot confirm the end. `}
+      <button class="link" onClick={onReload}>
+        Read again
+      </button>
+    </p>
+  )
+}
+
+function partitionsText(numbers: readonly number[]): string {
+  if (numbers.length > PARTITIONS_NAMED_MAX) return count(numbers.length, 'partition')
+  return `${numbers.length === 1 ? 'partition' : 'partitions'} ${numbers.join(', ')}`
 }
 
 export function LeaderNews({ ends }: Pick<Props, 'ends'>) {

@@ -28,7 +28,7 @@ function readerOf(topic: number[][], { isHurried, failing, matches, ...query }: 
   const ranges = topic.map(({ length }, partition) => ({ partition, from: 0, to: length }))
   const read = (name: string, request: unknown) =>
     name === 'ranges'
-      ? Promise.resolve({ topicId: 'first', ranges })
+      ? Promise.resolve({ topicId: 'first', ranges, unreadable: [], unconfirmed: [] })
       : scanRanges(source, request as ScanQuery)
   return new Reader(
     { topic: 't', partition: null, from: { kind: 'end' }, search: '', ...query },

@@ -48,6 +48,10 @@ export interface Reading {
   readonly offsetsPerMs: number
   readonly isBusy: boolean
   readonly problem: string | null
+  /** The partitions that could not be read when the reading began. */
+  readonly unreadable: Scan['failures']
+  /** The partitions whose leader could not confirm their end then. */
+  readonly unconfirmed: readonly number[]
 }
 
 const PAGE_MESSAGES = 50
@@ -73,6 +77,8 @@ export class Reader {
     offsetsPerMs: 0,
     isBusy: true,
     problem: null,
+    unreadable: [],
+    unconfirmed: [],
   })
   readonly isNewestFirst: boolean
   /** By partition, the offsets of the first {@link EXPORTED_MAX} messages that were listed. */
@@ -175,7 +181,8 @@ export class Reader {
         : { kind: 'time', timestampMs: filter.sinceMs }
     const from = chosen.kind === 'end' || chosen.kind === 'start' ? oldest : chosen
     const query = { topic, partition: only, from }
-    const { topicId, ranges } = await this.#source.read('ranges', query, signal)
+    const { topicId, ranges, ...gaps } = await this.#source.read('ranges', query, signal)
+    this.#update(gaps)
     this.#topicId = topicId
     for (const { partition, to } of ranges) this.#tail.set(partition, to)
     return ranges.filter((it) => it.from < it.to)

@@ -20,7 +20,11 @@ export function ExposurePanel() {
         <>
           <Lead title={exposureSentence(exposure)}>
             <ExposureMeaning />
-            <Unknown reasons={exposure.unknown.map((it) => `${it}. Its disk is not counted`)} />
+            <Unknown
+              reasons={exposure.unknown.map(
+                (it) => `${it}. Its disk counts only for topics that flush before they acknowledge`,
+              )}
+            />
             <FlushButton />
           </Lead>
           <div class="columns">

@@ -4,7 +4,7 @@ import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Unknown } from '../parts/text.tsx'
 import { TopicFrame } from '../parts/topic-frame.tsx'
-import type { GroupKind, GroupRow, Lag } from '../state/contract.ts'
+import type { GroupKind, GroupRow, Lag, Views } from '../state/contract.ts'
 import { count, duration, number } from '../state/format.ts'
 import { fallsIn, rateOf, useHistory } from '../state/history.ts'
 import type { Sample } from '../state/history.ts'
@@ -50,7 +50,7 @@ function GroupList({ topic }: { topic: string }) {
   const sort = useChoiceParam('sort', ['name', 'lag'])
   const live = useLive('groups', { ...query, sort, topic: topic || undefined })
   const scope = `${query.search && ' found'}${topic && ` with offsets in ${topic}`}`
-  const found = live.value && `${count(live.value.total, 'group')}${scope}.`
+  const found = live.value && groupsSentence(live.value, scope)
   return (
     <>
       <Lead title={found ?? 'Groups'}>
@@ -75,9 +75,14 @@ function GroupList({ topic }: { topic: string }) {
               keyOf={(it) => it.group}
               columns={[...COLUMNS, rows.some((it) => it.problem) && PROBLEM]}
               empty={
-                <>
-                  No group found. Start one with <code>highwater consume TOPIC --group NAME</code>.
-                </>
+                unknown.length > 0 ? (
+                  'No group can be shown now.'
+                ) : (
+                  <>
+                    No group found. Start one with <code>highwater consume TOPIC --group NAME</code>
+                    .
+                  </>
+                )
               }
             />
             <More total={total} />
@@ -86,6 +91,13 @@ function GroupList({ topic }: { topic: string }) {
       </Loaded>
     </>
   )
+}
+
+function groupsSentence({ total, unknown }: Views['groups']['value'], scope: string): string {
+  if (unknown.length === 0) return `${count(total, 'group')}${scope}.`
+  return total === 0
+    ? 'The groups cannot be listed now.'
+    : `At least ${count(total, 'group')}${scope}.`
 }
 
 function lagText({ lag, uncounted, topics, problem }: GroupRow): string {

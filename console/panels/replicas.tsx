@@ -115,11 +115,9 @@ function Bars({ topic, partitions }: OfTopic & { partitions: Partitions }) {
           undefined,
           'partition',
         ],
-        partitions.some(({ service }) => service === 'offline' || service === 'readOnly') && [
-          'Reads and writes',
-          (it) => isFirst(it) && <ServiceMark {...it} />,
-          'word',
-        ],
+        partitions.some(({ service }) =>
+          ['offline', 'endUnknown', 'readOnly'].includes(service),
+        ) && ['Reads and writes', (it) => isFirst(it) && <ServiceMark {...it} />, 'word'],
         [
           'Node',
           ({ partition, replica: { node, rack } }) => (

@@ -44,7 +44,11 @@ export function StalledGroups({ hasList = false }) {
               <a href={href('groups', { order: '-lag' })}>All groups by lag</a>
             </p>
           )}
-          {!hasList && <Unknown reasons={unknown} />}
+          {!hasList && (
+            <Unknown
+              reasons={unknown.map((it) => `Not all groups and queues were checked: ${it}`)}
+            />
+          )}
         </>
       )}
     </Loaded>

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { isoTime } from '../base/index.ts'
 import {
   ClusterClient,
+  guardChanges,
   isTimeout,
   KafkaError,
   nullOnError,
@@ -154,6 +155,7 @@ export async function useClient<T>(
   const cluster = await chooseCluster(choice, process.env, files)
   const client = makeClient(options, cluster)
   client.onWarning = note
+  client.interceptor = guardChanges
   // The client's timers do not keep the process alive, and between retries no socket may be open.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {

@@ -13,7 +13,7 @@ import {
   MetadataResponse,
 } from '../protocol/index.ts'
 import { ConnectionCache, NodeConnection } from '../rpc/index.ts'
-import type { ClientSecurity, SendOptions } from '../rpc/index.ts'
+import type { ClientSecurity, Interceptor, SendOptions } from '../rpc/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
@@ -55,6 +55,13 @@ export class ClusterClient {
   readonly pool: ConnectionPool
   /** Is told when an address leads to another cluster or nowhere, or is silent at an opening. Must not throw. */
   onWarning: ((message: string) => void) | null = null
+  /** For the connections that are opened from now on. Forks inherit it. */
+  interceptor: Interceptor | undefined
+  /**
+   * True if the client runs inside the cluster, where the advertised addresses are known to work. It
+   * then blames the node, not its address, if it cannot reach one. Forks inherit it.
+   */
+  isInsideCluster = false
   /** Called by {@link end}. A shared connection stays open then, so nothing else ends a wait on it. */
   readonly onEnd = new Set<() => void>()
   protected readonly checksClusterId: boolean = true
@@ -89,7 +96,17 @@ export class ClusterClient {
   /** Another client that shares this one's connections. Each must be closed, and closes only itself. */
   fork(): ClusterClient {
     const { io, timeoutMs, security } = this
-    return new ClusterClient(io, this.#bootstrap, timeoutMs, this.#clientId, security, this.pool)
+    const fork = new ClusterClient(
+      io,
+      this.#bootstrap,
+      timeoutMs,
+      this.#clientId,
+      security,
+      this.pool,
+    )
+    fork.interceptor = this.interceptor
+    fork.isInsideCluster = this.isInsideCluster
+    return fork
   }
 
   /**
@@ -145,6 +162,7 @@ export class ClusterClient {
     try {
       return await this.#connect(address, purpose, true)
     } catch (error) {
+      if (this.isInsideCluster) throw nodeDownError(id, error)
       const where = formatAddress(address)
       const message = `Cannot reach node ${id}, which the cluster says listens on ${where}: ${(error as Error).message}`
       throw new UnreachableError(message, { cause: error })
@@ -254,7 +272,9 @@ export class ClusterClient {
       })
       const found = batched ? answer.coordinators[0] : answer
       if (found?.errorCode === 0) {
-        return this.#connect({ host: found.host, port: found.port }, purpose, true)
+        const opening = this.#connect({ host: found.host, port: found.port }, purpose, true)
+        if (!this.isInsideCluster) return opening
+        return opening.catch((error: unknown) => Promise.reject(nodeDownError(found.nodeId, error)))
       }
       const errorCode = found?.errorCode ?? errorCodes.COORDINATOR_NOT_AVAILABLE
       if (!isRetriable(errorCode) || !(await backoff.wait())) {
@@ -308,17 +328,17 @@ export class ClusterClient {
     const name = formatAddress(address)
     return connections.get(`${name} ${purpose}`, (signal) => {
       const opening = this.#open(address, signal)
-      if (!isAdvertised || [...this.#bootstrap].some((it) => formatAddress(it) === name))
-        return opening
+      if (!isAdvertised || this.isInsideCluster) return opening
+      if ([...this.#bootstrap].some((it) => formatAddress(it) === name)) return opening
       return this.pool.advertised.watch(this.io.clock, name, opening, signal)
     })
   }
 
   async #open(address: Address, signal: AbortSignal): Promise<NodeConnection> {
     const { network, clock } = this.io
-    const { security, timeoutMs } = this
+    const { security, timeoutMs, interceptor } = this
     const options = { network, clock, security, timeoutMs, signal, clientId: this.#clientId }
-    const node = await NodeConnection.connect({ ...options, ...address })
+    const node = await NodeConnection.connect({ ...options, ...address, interceptor })
     if (this.#mustCheckCluster) await this.pool.identity.check(node)
     return node
   }
@@ -342,6 +362,12 @@ export class ClusterClient {
       if (errors[index] !== undefined) failures.set(formatAddress(address), errors[index])
     }
   }
+}
+
+function nodeDownError(id: number, cause: unknown): UnreachableError {
+  const { code, message } = cause as Error & { code?: unknown }
+  const text = code === 'REFUSED' ? 'is down' : `does not answer. ${message}`
+  return new UnreachableError(`Node ${id} ${text}`, { cause })
 }
 
 function explainRefusal({ message }: Error): string {

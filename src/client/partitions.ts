@@ -42,7 +42,7 @@ type Ask<Item, Answer> = (node: NodeConnection, items: readonly Item[]) => Promi
 
 /**
  * Sends each item to its partition's leader. Retries items with a retriable error or no response,
- * using fresh metadata. When the client's timeout has passed, returns their last response.
+ * using fresh metadata. When `retryForMs` has passed, returns their last response.
  *
  * @param instead answers for an item that no leader has answered; by default that throws
  * @returns answers in the order of `items`
@@ -52,12 +52,13 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
   items: readonly Item[],
   ask: Ask<Item, Answer>,
   instead: (item: Item, failure: unknown) => Answer = unanswered,
+  retryForMs = client.timeoutMs,
 ): Promise<Answer[]> {
   const answers = new PartitionMap<Answer>()
-  const backoff = new Backoff(client, client.timeoutMs)
+  const backoff = new Backoff(client, retryForMs)
   let open: readonly Item[] = items
   for (;;) {
-    let failure: unknown = null
+    const failures = new PartitionMap<unknown>()
     const groups = await groupByLeader(client, open)
     const round = [...groups].map(async ([leaderId, group]) => {
       if (leaderId < 0) return
@@ -66,16 +67,19 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
           answers.set(answer, answer)
       }
     })
-    for (const result of await Promise.allSettled(round)) {
-      if (result.status === 'rejected') failure ??= result.reason
+    const results = await Promise.allSettled(round)
+    for (const [index, group] of [...groups.values()].entries()) {
+      const result = results[index]
+      if (result?.status !== 'rejected') continue
+      if (!isRetriable(result.reason)) throw result.reason
+      for (const item of group) failures.set(item, result.reason)
     }
-    if (failure !== null && !isRetriable(failure)) throw failure
     open = open.filter((item) => {
       const answer = answers.get(item)
       return answer === undefined || isRetriableCode(answer.errorCode)
     })
     if (open.length === 0 || !(await backoff.wait())) {
-      return items.map((item) => answers.get(item) ?? instead(item, failure))
+      return items.map((item) => answers.get(item) ?? instead(item, failures.get(item) ?? null))
     }
   }
 }

@@ -76,6 +76,16 @@ describe('exposureOf', () => {
     expect(exposed(nodes)?.lostWith.get('a')).toEqual({ records: 0, atWorst: 0 })
   })
 
+  it('knows what a node that is down has flushed, if acknowledgements wait for the flush', () => {
+    const { replicas } = node(1, { durableEnd: 100, isr: [1, 2, 3] })
+    const atWorst = (flushBeforeAck: boolean, down: number[]) => {
+      const nodes = [{ nodeId: 1, replicas: replicas.map((it) => ({ ...it, flushBeforeAck })) }]
+      return exposureOf(nodes, nodes, RACKS, null, new Set(down))[0]?.lostWith.get(EVERYTHING)
+        ?.atWorst
+    }
+    expect([atWorst(true, [2, 3]), atWorst(true, [2]), atWorst(false, [2, 3])]).toEqual([0, 90, 90])
+  })
+
   it('assumes that a node has nothing if it does not answer or reports another leader epoch', () => {
     const leader = node(1, { durableEnd: 60, isr: [1, 2] })
     const stale = node(2, { durableEnd: 100, leaderEpoch: 4 })

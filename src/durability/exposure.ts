@@ -40,14 +40,19 @@ export const EVERYTHING = '(all)'
  * @param leaders a first reading of all nodes, which gives the high watermarks
  * @param disks a later reading, which gives the durable ends. In this order, a record that was flushed before its commit never looks exposed.
  * @param diskCount how many disks are wanted; null: `min.insync.replicas`
+ * @param down the brokers that are down. One that runs but does not report may be Apache Kafka's, which ignores `flush.before.ack`.
  */
 export function exposureOf(
   leaders: readonly NodeReplicas[],
   disks: readonly NodeReplicas[],
   racks: Racks,
   diskCount: number | null,
+  down: ReadonlySet<number> = new Set(),
 ): PartitionExposure[] {
-  const durableEndOf = durableEnds(disks)
+  const reportedEndOf = durableEnds(disks)
+  // With `flush.before.ack`, a record is committed only after every in-sync replica has flushed it.
+  const durableEndOf = (id: number, led: ReplicaEnds): number =>
+    led.flushBeforeAck && down.has(id) ? led.highWatermark : reportedEndOf(id, led)
   const domains = [...new Set(Array.from(racks.values(), (rack) => rack ?? NO_RACK)), EVERYTHING]
   // Most partitions of a large cluster are at rest, and share this.
   const atRest = {

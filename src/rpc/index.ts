@@ -13,3 +13,4 @@ export type {
 } from './node-connection.ts'
 export { CLIENT_SOFTWARE } from './software.ts'
 export type { ActingUser, ClientMechanism, ClientSasl, ClientSecurity } from './client-security.ts'
+export type { Interceptor } from './node-connection.ts'

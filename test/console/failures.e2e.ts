@@ -74,6 +74,13 @@ test(
   { tags: 'long' },
   async ({ site, tab }) => {
     await withoutNode2(site)
+    // `site.create` would wait for node 2.
+    const replicaAssignment = [{ partition: 0, replicas: [1, 3] }]
+    await site.admin.createTopics({
+      topics: [{ topic: 'kept', replicaAssignment }],
+      waitForLeaders: false,
+    })
+    await site.send('kept', [{ value: 'still here' }])
     await tab.go('overview')
     await site.cluster.node(3).kill()
     try {
@@ -83,6 +90,13 @@ test(
       await tab.sees('1 of 3 nodes are up')
       await tab.press('g', 'p')
       await tab.sees('The controllers do not answer now')
+      await tab.go('messages?topic=kept')
+      await tab.sees('still here')
+      await tab.sees('Newer records may exist in partition 0')
+      await tab.sees('No consumer group can start or commit')
+      await tab.assertAccessible()
+      await tab.go('groups')
+      await tab.sees('The groups cannot be listed now')
     } finally {
       site.cluster.node(3).launch()
     }

@@ -15,20 +15,31 @@ test.for<[Sketch, down: number[], text: string]>([
   [{ on: ALL, inSync: [1, 2], min: 2 }, [3], 'works, but lacks a replica'],
   [{ on: ALL, inSync: [1, 2], min: 3 }, [3], 'read only'],
   [{ on: [3], inSync: [] }, [3], 'no reads or writes'],
-  // Without a controller, the metadata still names the dead nodes.
+  // Until the controller has acted, the metadata still names the dead nodes.
   [{ on: ALL, min: 1 }, [2, 3], 'read only'],
   [{ on: [2, 1, 3], min: 1 }, [2, 3], 'no reads or writes'],
 ])('a topic %j with the nodes %j down is listed as "%s"', ([sketch, down, text]) => {
-  expect(serviceText(serviceOf([topicOf(sketch)], new Set(down)))).toBe(text)
+  expect(
+    serviceText(serviceOf([topicOf(sketch)], { down: new Set(down), lacksController: false })),
+  ).toBe(text)
 })
 
 test('nothing is claimed about writes that depend on a hidden setting', () => {
   const topic = { ...topicOf({ on: ALL, inSync: [1] }), areSettingsHidden: true } as const
-  expect(serviceText(serviceOf([topic], new Set()))).toBe('can be read, writes unknown')
+  expect(serviceText(serviceOf([topic], { down: new Set(), lacksController: false }))).toBe(
+    'can be read, writes unknown',
+  )
 })
 
 test('a topic whose partitions differ says how many can do what', () => {
-  const service = { offline: 1, readOnly: 2, writesUnknown: 0, underReplicated: 0, whole: 3 }
+  const service = {
+    offline: 1,
+    endUnknown: 0,
+    readOnly: 2,
+    writesUnknown: 0,
+    underReplicated: 0,
+    whole: 3,
+  }
   expect(serviceText(service)).toBe(
     'no reads or writes in 1 of 6 partitions; read only in 2 of 6 partitions',
   )

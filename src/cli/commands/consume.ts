@@ -6,7 +6,7 @@ import { partitionName } from '../../base/index.ts'
 import {
   FetchLoop,
   followingTopics,
-  planPartitions,
+  planReadable,
   withTopicIds,
 } from '../../client/consumer/index.ts'
 import type { FetchLoopOptions, PartitionPlan } from '../../client/consumer/index.ts'
@@ -34,6 +34,7 @@ import type { DecodingOptions } from '../schemas/decoding.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { OFFSET_HELP, parseOffsetRange } from '../text/offset-spec.ts'
 import { FORMAT_HELP } from '../text/record-format.ts'
+import { noteGaps } from './consume/gaps.ts'
 import { checkGroupFlags, consumeInGroup } from './consume/in-group.ts'
 import type { GroupFlags } from './consume/in-group.ts'
 import {
@@ -145,14 +146,22 @@ async function consume(
   }
   const numbers = options.partitions ?? null
   const partitions = await withTopicIds(client, await partitionsOf(client, topics, numbers))
-  const plans = await planPartitions(client, partitions, {
+  const stopsAtEnd = options.exit === true || (filter !== null && options.follow !== true)
+  const { plans, ...gaps } = await planReadable(client, partitions, {
     ...common,
     range,
-    stopsAtEnd: options.exit === true || (filter !== null && options.follow !== true),
+    stopsAtEnd,
   })
-  const following = offsetsIn(plans) === null && followingTopics(client, numbers, common)
+  if (plans.length === 0 && gaps.unreadable[0]) throw gaps.unreadable[0].error
+  noteGaps(gaps, stopsAtEnd)
+  const following = offsetsIn(plans) === null && {
+    ...followingTopics(client, numbers, common),
+    // A partition that was left out would be taken for a new one, and read from its start.
+    ...(gaps.unreadable.length > 0 && { findsNewPartitions: false }),
+  }
   if (filter !== null) {
-    const narrowed = await narrowToTime(client, plans, filter)
+    // The filter checks each record's time, so narrowing only saves reading.
+    const narrowed = gaps.unconfirmed.length > 0 ? plans : await narrowToTime(client, plans, filter)
     return search(client, narrowed, { ...common, ...following, filter, decoder, printer })
   }
   await readWithProgress(client, plans, { ...common, ...following, take })

@@ -46,6 +46,20 @@ export async function listBrokers(
   return sorted(answer.brokers.map(({ brokerId: id, ...rest }) => ({ ...rest, id })))
 }
 
+/** The ids of those that are fenced or accept no connection. Without a controller, nobody fences a dead broker. */
+export async function findDownBrokers(
+  client: ClusterClient,
+  brokers: ReadonlyArray<Pick<Broker, 'id' | 'isFenced'>>,
+): Promise<Set<number>> {
+  const down = new Set<number>()
+  const tried = brokers.map(async ({ id, isFenced }) => {
+    if (isFenced) down.add(id)
+    else await client.node(id).catch(() => down.add(id))
+  })
+  await Promise.all(tried)
+  return down
+}
+
 function sorted(brokers: readonly Broker[]): Broker[] {
   return brokers
     .map(({ id, host, port, rack, isFenced }) => ({ id, host, port, rack, isFenced }))

@@ -1,4 +1,4 @@
-export { brokersWith, listBrokers, unregisterBroker } from './brokers.ts'
+export { brokersWith, findDownBrokers, listBrokers, unregisterBroker } from './brokers.ts'
 export type { Broker } from './brokers.ts'
 export { configLosses } from './config-losses.ts'
 export {

@@ -311,6 +311,8 @@ export class FetchLoop {
       state.position = stoppedAt ?? wanted.offsetEnd
       state.lastFetchedEpoch = batch.source.leaderEpoch
       this.#movedMs = this.#client.nowMs()
+      // A partition that is refused at its end must neither slow down nor end the reading of others.
+      this.#backoff.reset()
       if (this.#isOver() || isCut) return
     }
   }

@@ -1,5 +1,6 @@
 export { AbortedFilter } from './aborted-filter.ts'
-export { followingTopics, planPartitions } from './consume-plan.ts'
+export { followingTopics, planPartitions, planReadable } from './consume-plan.ts'
+export type { Gaps } from './consume-plan.ts'
 export { withTopicIds } from './deleted-topics.ts'
 export { FetchLoop } from './fetch-loop.ts'
 export type { FetchLoopOptions, PartitionPlan, Wait } from './fetch-loop.ts'

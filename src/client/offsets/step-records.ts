@@ -27,6 +27,8 @@ export interface Counting {
   /** Which records count. */
   readonly isolation: Isolation
   readonly warn: (message: string) => void
+  /** The origins' ends were listed with this isolation, so they need not be listed again. */
+  readonly hasReadableEnds?: boolean
 }
 
 /**
@@ -41,9 +43,11 @@ export async function stepRecords(
   counting: Counting,
 ): Promise<Map<string, number>> {
   // A fetch beyond the last stable offset would wait for an open transaction.
-  const readable = await listOffsets(client, origins, END, counting.isolation)
+  const readable = counting.hasReadableEnds
+    ? null
+    : await listOffsets(client, origins, END, counting.isolation)
   const searches = origins.map(
-    (it) => new Search(it, Math.min(it.end, readable.get(partitionName(it)) ?? it.end), count),
+    (it) => new Search(it, Math.min(it.end, readable?.get(partitionName(it)) ?? it.end), count),
   )
   try {
     await readWindows(client, searches, counting)

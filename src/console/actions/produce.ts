@@ -16,6 +16,11 @@ import type { Endpoint } from '../core/endpoint.ts'
 import { forceQuery } from '../core/owners.ts'
 
 const ACKS_ON_WIRE = { '0': 0, '1': 1, all: -1 } as const
+const OUTCOME_UNKNOWN: readonly number[] = [
+  errorCodes.REQUEST_TIMED_OUT,
+  errorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+]
+const MAY_BE_WRITTEN = 'The record may still be committed: check before you send it again'
 const bytes = v.nullable(v.pipe(v.string(), v.regex(/^[A-Za-z\d+/]*={0,2}$/, 'wanted base64')))
 
 export const produce: Endpoint<Changes['produce']> = {
@@ -74,8 +79,21 @@ export async function sendRecord(
   const timestampMs = client.io.clock.wallMs()
   const batches = [{ partition, batch: buildBatch([record], { timestampMs }) }]
   const node = await client.node(leader)
-  const [result] = await sendBatches(node, topic, batches, ACKS_ON_WIRE[acks], client.timeoutMs)
-  checkError(result?.errorCode ?? -1, action, result?.message)
+  const [result] = await sendBatches(
+    node,
+    topic,
+    batches,
+    ACKS_ON_WIRE[acks],
+    client.timeoutMs,
+  ).catch((error: Error) => {
+    throw error.name === 'RpcError' ? new BadRequest(`${error.message}. ${MAY_BE_WRITTEN}`) : error
+  })
+  const isUnknown = OUTCOME_UNKNOWN.includes(result?.errorCode ?? 0)
+  checkError(
+    result?.errorCode ?? -1,
+    action,
+    isUnknown ? `Too few replicas have confirmed the record. ${MAY_BE_WRITTEN}` : result?.message,
+  )
   return acks === '0' ? null : (result?.baseOffset ?? null)
 }
 

@@ -44,7 +44,14 @@ export interface MessageCalls extends SchemaCalls, LogCalls {
   planSkip: { query: { group: string; topic: string; partition: number }; value: PlannedSkip }
   ranges: {
     query: { topic: string; partition: number | null; from: Position }
-    value: { topicId: string; ranges: Range[] }
+    value: {
+      topicId: string
+      ranges: Range[]
+      /** The partitions that have no range. */
+      unreadable: Scan['failures']
+      /** The partitions whose leader cannot confirm that the range ends at the newest record. */
+      unconfirmed: number[]
+    }
   }
   scan: { query: ScanQuery; value: Scan }
   record: { query: { topic: string; partition: number; offset: number }; value: Message }

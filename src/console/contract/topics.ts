@@ -10,11 +10,13 @@ export interface TopicOwner {
 }
 
 /**
- * What a partition can do now. `readOnly`: writes with acks=all fail. `writesUnknown`: it lacks a
+ * What a partition can do now. `readOnly`: writes with acks=all fail. `endUnknown`: they fail too,
+ * and the leader tells no consumer where the log ends. `writesUnknown`: it lacks a
  * replica, and the user may not read how many it needs. The last two can be read and written.
  */
 export type PartitionService =
   | 'offline'
+  | 'endUnknown'
   | 'readOnly'
   | 'writesUnknown'
   | 'underReplicated'
@@ -23,10 +25,16 @@ export type PartitionService =
 /** How many partitions are in each state. */
 export type Service = Record<PartitionService, number>
 
+/** Which consumer groups can neither start nor commit. `some` also stands for an unknown number. */
+export type StoppedGroups = 'none' | 'some' | 'all'
+
 /** The nodes that are down, and the topics by their worst partition. */
 export interface Outage {
   downNodes: readonly number[]
+  lacksController: boolean
+  stoppedGroups: StoppedGroups
   offline: Listed<string>
+  endUnknown: Listed<string>
   readOnly: Listed<string>
   unknown: Listed<string>
   working: number

@@ -1,7 +1,18 @@
 /** The cluster as the console sees it: through the same client code as the command line. */
-import { ClusterClient, UnreachableError } from '../../client/index.ts'
-import { describeTopics, listBrokers, tryQuorum } from '../../client/admin/index.ts'
+import {
+  ClusterClient,
+  controllerAnswers,
+  guardChanges,
+  UnreachableError,
+} from '../../client/index.ts'
+import {
+  describeTopics,
+  findDownBrokers,
+  listBrokers,
+  tryQuorum,
+} from '../../client/admin/index.ts'
 import { findHttpNodes, getJson } from '../../client/http/index.ts'
+import { END, offsetsOnNode } from '../../client/offsets/index.ts'
 import type { Address } from '../../client/index.ts'
 import type { Broker, QuorumState, TopicState } from '../../client/admin/index.ts'
 import type { HttpNodes } from '../../client/http/index.ts'
@@ -22,6 +33,7 @@ import type {
 } from '../../durability/index.ts'
 import type { RegistryLogin } from '../../client/registry/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import { StoreWatch } from '../../replicated/inspect/store/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
 import { AllTopics } from './all-topics.ts'
@@ -47,6 +59,8 @@ export interface Nodes extends HttpNodes {
   readonly racks: Racks
   /** Brokers that are fenced or accept no connection. */
   readonly down: ReadonlySet<number>
+  /** A broker is down, and no controller answers. */
+  readonly lacksController: boolean
 }
 
 interface AllReadings extends Readings {
@@ -55,6 +69,10 @@ interface AllReadings extends Readings {
 }
 
 export const TIMEOUT_MS = 5_000
+/** Longer than the election of a controller. */
+const CONTROLLER_WAIT_MS = 3_000
+/** Listing a partition's end opens its log. */
+const SAMPLED_MAX = 10
 
 export class Cluster {
   readonly setup: WorkerSetup
@@ -157,10 +175,12 @@ export class Cluster {
   }
 
   #newClient(): ClusterClient {
-    return (
+    const client =
       this.#link?.newClient() ??
       new ClusterClient(this.io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
-    )
+    client.interceptor = guardChanges
+    client.isInsideCluster = true
+    return client
   }
 
   async #check(client: ClusterClient): Promise<Findings> {
@@ -170,9 +190,9 @@ export class Cluster {
   }
 
   async #readAllReplicas(client: ClusterClient): Promise<AllReadings> {
-    const { racks } = await this.nodes.get()
+    const { racks, down } = await this.nodes.get()
     const readings = await this.readReplicas(client, null)
-    return { ...readings, exposure: exposureOf(readings.first, readings.second, racks, null) }
+    return { ...readings, exposure: exposureOf(readings.first, readings.second, racks, null, down) }
   }
 
   async #measureBackup(client: ClusterClient): Promise<GatheredBackup> {
@@ -182,13 +202,8 @@ export class Cluster {
   async #findNodes(client: ClusterClient): Promise<Nodes> {
     const { clusterId } = await client.metadata([])
     const brokers = await listBrokers(client)
-    const down = new Set<number>()
-    // Without a controller nobody fences a dead broker, so each one is tried.
-    const tried = brokers.map(async ({ id, isFenced }) => {
-      if (isFenced) down.add(id)
-      else await client.node(id).catch(() => down.add(id))
-    })
-    await Promise.all(tried)
+    const down = await findDownBrokers(client, brokers)
+    const lacksController = down.size > 0 && !(await this.share(2_000, hasController).recent())
     const isOwn = ({ id }: Broker): boolean => id === this.setup.session.nodeId
     const others = brokers.filter((it) => !isOwn(it) && !down.has(it.id))
     const [own, peers] = await Promise.all([
@@ -198,8 +213,25 @@ export class Cluster {
     const missing = new Map([...own.missing, ...peers.missing])
     for (const id of down) missing.set(id, 'it is down')
     const found = new Map([...own.found, ...peers.found])
-    return { brokers, racks: racksOf({ brokers }), down, found, missing }
+    return { brokers, racks: racksOf({ brokers }), down, lacksController, found, missing }
   }
+}
+
+/** True if nothing shows that the controllers lack a majority. */
+async function hasController(client: ClusterClient, cluster: Cluster): Promise<boolean> {
+  const node = await client.any()
+  const answers = await controllerAnswers(node, CONTROLLER_WAIT_MS)
+  if (answers !== null) return answers
+  // The user may not ask the controller. Without one, a leader that lacks a follower refuses to list its end.
+  const led = (await cluster.topics.recent()).flatMap(({ topic, partitions }) =>
+    partitions
+      .filter(
+        ({ leader, replicas }) => leader === cluster.setup.session.nodeId && replicas.length > 1,
+      )
+      .map(({ partition }) => ({ topic, partition })),
+  )
+  const ends = await offsetsOnNode(client, node, led.slice(0, SAMPLED_MAX), END)
+  return !ends.some(({ errorCode }) => errorCode === errorCodes.OFFSET_NOT_AVAILABLE)
 }
 
 /** Throws KafkaError if the topic does not exist. */

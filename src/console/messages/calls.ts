@@ -1,9 +1,8 @@
 /** The calls that read, search and export messages. */
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
-import { findLeaders } from '../../client/index.ts'
-import { planPartitions } from '../../client/consumer/index.ts'
-import { partitionsOf } from '../../client/offsets/index.ts'
+import { findLeaders, KafkaError } from '../../client/index.ts'
+import { planReadable } from '../../client/consumer/index.ts'
 import type { MessageCalls } from '../contract/index.ts'
 import { topicIdOf } from '../core/cluster.ts'
 import { BadRequest, int32, natural, position, rowLimit, topicName } from '../core/endpoint.ts'
@@ -15,6 +14,7 @@ import { openSource } from './source.ts'
 
 const CONDITIONS_MAX = 20
 const OFFSETS_MAX = 5_000
+const OUTAGE_WAIT_MS = 500
 
 const text = v.pipe(v.string(), v.maxLength(10_000, 'wanted at most 10,000 characters'))
 const few = <T extends v.GenericSchema>(item: T) =>
@@ -30,24 +30,47 @@ const filter = v.object({
 })
 const clue = v.object({ text: v.optional(text), bytes: v.optional(few(natural)) })
 
-/** The committed offsets that `from` means in each partition that has a leader. */
+/** The committed offsets that `from` means in each partition that can be read. */
 export const ranges: Endpoint<MessageCalls['ranges']> = {
   query: v.object({ topic: topicName, partition: v.nullable(int32), from: position }),
-  async run({ client }, { topic, partition: only, from: first }) {
+  async run({ cluster, client }, { topic, partition: only, from: first }) {
     // First, so that the offsets of an old topic never come with the id of the new one.
     const topicId = await topicIdOf(client, topic)
-    const range = { from: first, to: null }
-    const all = await partitionsOf(client, [topic], only === null ? null : [only])
-    const leaders = await findLeaders(client, [topic])
-    const led = all.filter((it) => (leaders.get(partitionName(it)) ?? -1) >= 0)
-    const plans = await planPartitions(client, led, {
-      range,
+    const count = (await findLeaders(client, [topic])).size
+    if (only !== null && only >= count) {
+      throw new BadRequest(
+        `Cannot use partition ${only} of topic '${topic}': it has ${count}, from 0 on`,
+      )
+    }
+    const numbers = only === null ? Array.from({ length: count }, (_, index) => index) : [only]
+    const options = {
+      range: { from: first, to: null },
       stopsAtEnd: true,
       isolation: 'read_uncommitted',
       warn: () => {},
-    })
+    } as const
+    // A new topic's leaders need a moment. While a node is down, waiting is unlikely to help.
+    const waitMs = (await cluster.nodes.recent()).down.size > 0 ? OUTAGE_WAIT_MS : client.timeoutMs
+    const partitions = numbers.map((partition) => ({ topic, partition }))
+    const { plans, unreadable, unconfirmed } = await planReadable(
+      client,
+      partitions,
+      options,
+      waitMs,
+    )
     const found = plans.map(({ partition, from, to }) => ({ partition, from, to: to ?? from }))
-    return { topicId, ranges: found }
+    return {
+      topicId,
+      ranges: found,
+      unreadable: unreadable.map(({ partition, error }) => ({
+        partition,
+        problem:
+          error instanceof KafkaError && error.code === 'LEADER_NOT_AVAILABLE'
+            ? 'There is no leader'
+            : error.message,
+      })),
+      unconfirmed: unconfirmed.map(({ partition }) => partition),
+    }
   },
 }
 

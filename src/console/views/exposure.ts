@@ -24,12 +24,9 @@ export const exposure: Endpoint<Views['exposure']> = {
   query: v.object({ ...listQuery, disks: v.nullable(v.pipe(int32, v.minValue(1))) }),
   everyMs: 1_000,
   async run({ cluster }, { search, limit, order, disks }) {
-    const [{ racks }, topics, { first, second, missing, exposure: usual }] = await Promise.all([
-      cluster.nodes.get(),
-      cluster.topics.recent(),
-      cluster.readings.get(),
-    ])
-    const partitions = disks === null ? usual : exposureOf(first, second, racks, disks)
+    const [{ racks, down }, topics, { first, second, missing, exposure: usual }] =
+      await Promise.all([cluster.nodes.get(), cluster.topics.recent(), cluster.readings.get()])
+    const partitions = disks === null ? usual : exposureOf(first, second, racks, disks, down)
     const { onNoDisk, onFewerDisks, lostWith } = sumOf(partitions)
     const exposed = partitions
       .filter((it) => it.onFewerDisks > 0 && matches(it.topic, search))

@@ -10,7 +10,7 @@ import type { NodeRow, PartitionService, Questions, Views } from '../contract/in
 import { findingsOf } from '../core/findings.ts'
 import { firstOf, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
-import { serviceOf, servicesIn, worstOf } from '../core/service.ts'
+import { serviceOf, servicesIn, stoppedGroups, worstOf } from '../core/service.ts'
 
 /** Voters fetch at least twice a second. */
 const VOTER_SILENT_MS = 10_000
@@ -32,14 +32,17 @@ export const findings: Endpoint<Views['findings']> = {
 export const outage: Endpoint<Views['outage']> = {
   query: v.object({}),
   async run({ cluster }) {
-    const [{ down }, topics] = await Promise.all([cluster.nodes.get(), cluster.topics.recent()])
+    const [found, topics] = await Promise.all([cluster.nodes.get(), cluster.topics.recent()])
     const ownFirst = topics.toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal))
-    const byWorst = Map.groupBy(ownFirst, (it) => worstOf(serviceOf([it], down)))
+    const byWorst = Map.groupBy(ownFirst, (it) => worstOf(serviceOf([it], found)))
     const named = (worst: PartitionService) =>
       firstOf(byWorst.get(worst)?.map(({ topic }) => topic) ?? [], TOPICS_NAMED_MAX)
     return {
-      downNodes: [...down].sort((a, b) => a - b),
+      downNodes: [...found.down].sort((a, b) => a - b),
+      lacksController: found.lacksController,
+      stoppedGroups: stoppedGroups(topics, found),
       offline: named('offline'),
+      endUnknown: named('endUnknown'),
       readOnly: named('readOnly'),
       unknown: named('writesUnknown'),
       working: named('underReplicated').total + named('whole').total,

@@ -67,7 +67,7 @@ export const jobQueues: Endpoint<Views['jobQueues']> = {
 }
 
 function urgencyOf({ waiting, dead, isPaused, hasWorkers, service }: JobQueueRow): number {
-  if (service.offline + service.readOnly > 0) return 4
+  if (service.offline + service.endUnknown + service.readOnly > 0) return 4
   if (waiting && hasWorkers === false && !isPaused) return 3
   return dead ? 2 : Number(isPaused)
 }

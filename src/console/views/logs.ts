@@ -76,7 +76,9 @@ function needsLook({ isFilling, waits }: StoreState): boolean {
 
 /** The worst first. */
 function rankOf({ state, store, service }: LogRow): number {
-  const isTroubled = service.offline + service.readOnly > 0 || (store !== null && needsLook(store))
+  const isTroubled =
+    service.offline + service.endUnknown + service.readOnly > 0 ||
+    (store !== null && needsLook(store))
   return WORST_FIRST.indexOf(state) - (isTroubled ? 0.5 : 0)
 }
 

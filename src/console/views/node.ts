@@ -13,7 +13,7 @@ import { serviceOfPartition, sumServices } from '../core/service.ts'
 /** The worst first. */
 function rankOf({ service, role }: NodeReplica): number {
   if (service === 'offline') return 0
-  if (service === 'readOnly') return 1
+  if (service === 'endUnknown' || service === 'readOnly') return 1
   return role === 'out of sync' ? 2 : 3
 }
 
@@ -21,7 +21,7 @@ export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
   query: v.object({ ...listQuery, node: int32 }),
   everyMs: 2_000,
   async run(context, { node, search, limit, order }) {
-    const [{ down }, topics, answer] = await Promise.all([
+    const [nodes, topics, answer] = await Promise.all([
       context.cluster.nodes.get(),
       context.cluster.topics.recent(),
       copiesOn(context, node),
@@ -32,7 +32,7 @@ export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
         facts.partitions
           .filter(({ replicas }) => replicas.includes(node))
           .map((it) => {
-            const service = serviceOfPartition(facts, it, down)
+            const service = serviceOfPartition(facts, it, nodes)
             return { ...it, topic: facts.topic, isr: it.inSync, service }
           }),
       )
@@ -45,7 +45,7 @@ export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
       .filter((it) => matches(partitionName(it), search))
       .map((it) => ({
         ...it,
-        role: down.has(node) ? ('down' as const) : it.role,
+        role: nodes.down.has(node) ? ('down' as const) : it.role,
         service: services.get(partitionName(it)) ?? 'whole',
         ...placeOf(copies && (byName.get(partitionName(it)) ?? [])),
       }))
@@ -60,7 +60,7 @@ export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
     return {
       ...firstOf(sorted, limit),
       replicaCount: roles.replicas.length,
-      leads: down.has(node) ? 0 : roles.leads,
+      leads: nodes.down.has(node) ? 0 : roles.leads,
       service: sumServices([...services.values()]),
       outOfSync: roles.outOfSync,
       logDirs: copies && logDirsOf(copies),

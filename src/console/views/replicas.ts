@@ -32,8 +32,9 @@ export const replicas: Endpoint<Views['replicas']> = {
         `Cannot judge the replicas of ${topic}: that needs the right DESCRIBE_CONFIGS on it`,
       )
     }
-    const { racks, down } = await context.cluster.nodes.get()
-    const services = facts.partitions.map((it) => serviceOfPartition(facts, it, down))
+    const nodes = await context.cluster.nodes.get()
+    const { racks } = nodes
+    const services = facts.partitions.map((it) => serviceOfPartition(facts, it, nodes))
     const serviceAt = (partition: number) => services[partition] ?? 'whole'
     const lacking = ({ partition, replicas, inSync }: PartitionFacts): number =>
       troubleOf(sumServices([serviceAt(partition)])) + replicas.length - inSync.length
@@ -93,7 +94,9 @@ export async function readPartitions(
   const { cluster, client } = context
   const { racks, down } = await cluster.nodes.get()
   const { first, second } = await cluster.readReplicas(client, [topic])
-  const exposure = new Map(exposureOf(first, second, racks, null).map((it) => [it.partition, it]))
+  const exposure = new Map(
+    exposureOf(first, second, racks, null, down).map((it) => [it.partition, it]),
+  )
   const reports = byReplica(second)
   const unreported = partitions.filter(
     ({ partition, leader }) => !exposure.has(partition) && leader >= 0 && !down.has(leader),

@@ -42,9 +42,9 @@ export const topicNames: Endpoint<Views['topicNames']> = {
   query: v.object(listQuery),
   everyMs: 2_000,
   async run({ cluster }, { search, limit, order }) {
-    const [found, { down }] = await Promise.all([matching(cluster, search), cluster.nodes.get()])
+    const [found, nodes] = await Promise.all([matching(cluster, search), cluster.nodes.get()])
     const { rows, total } = firstOf(inOrder(found, order, { topic: (it) => it.topic }), limit)
-    return { rows: rows.map((it) => ({ topic: it.topic, service: serviceOf([it], down) })), total }
+    return { rows: rows.map((it) => ({ topic: it.topic, service: serviceOf([it], nodes) })), total }
   },
 }
 
@@ -59,9 +59,9 @@ export const topics: Endpoint<Views['topics']> = {
     const { cluster } = context
     const found = await matching(cluster, search)
     const visible = found.filter(({ isInternal }) => !(isInternal && hidesInternal))
-    const [owners, { down }] = await Promise.all([ownersByTopic(cluster), cluster.nodes.get()])
+    const [owners, nodes] = await Promise.all([ownersByTopic(cluster), cluster.nodes.get()])
     const listed = entriesOf(visible, owners, foldsOwned)
-      .map((it) => ({ ...it, service: serviceOf(it.parts, down) }))
+      .map((it) => ({ ...it, service: serviceOf(it.parts, nodes) }))
       .sort((a, b) => troubleOf(b.service) - troubleOf(a.service))
     const ordered = inOrder(listed, order, {
       topic: (it) => it.topic,

@@ -1,6 +1,6 @@
 /** Asks all nodes how much of each replica is on disk. */
 import { partitionName } from '../../base/index.ts'
-import { listBrokers } from '../../client/admin/index.ts'
+import { findDownBrokers, listBrokers } from '../../client/admin/index.ts'
 import { findHttpNodes } from '../../client/http/index.ts'
 import type { HttpNodes } from '../../client/http/index.ts'
 import type { Address, ClusterClient } from '../../client/index.ts'
@@ -37,7 +37,11 @@ export async function gatherExposure(
   const nodes = await findHttpNodes(client, metadata.clusterId, brokers, http)
   const { first, second, missing } = await gatherReadings(client, nodes, topics)
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
-  const partitions = exposureOf(first, second, racks, disks)
+  const down = await findDownBrokers(
+    client,
+    brokers.filter(({ id }) => missing.has(id)),
+  )
+  const partitions = exposureOf(first, second, racks, disks, down)
   const known = new Set(partitions.map(partitionName))
   const unknown = metadata.topics
     .flatMap(({ name, partitions: all }) =>
