@@ -11,7 +11,7 @@ import type { Installed } from '../harness/install.ts'
 import { freePorts, hasProgram, run, runOk, temporaryFolder } from '../harness/processes.ts'
 
 /** The release from which nodes and programs upgrade one by one. */
-export const LAST_RELEASE = '8826f7e5'
+export const LAST_RELEASE = 'b41ef8a2'
 
 /** The restarts of a rolling upgrade of three nodes. Until the last is upgraded, one can return. */
 export const RESTARTS = [

@@ -1,7 +1,7 @@
 /**
  * docs/operations/upgrade.md, under the load of exactly-once-load.py: three nodes that the last release
  * has formatted and run get this version one by one, and one returns on the way. They set no numbers of
- * replicas, so the two versions have different defaults.
+ * replicas, so the defaults apply.
  */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
@@ -30,7 +30,7 @@ import { installCommit, LAST_RELEASE, RESTARTS, startEarlier } from './earlier-v
 const NODES = 3
 const PATIENCE_MS = 300_000
 
-/** Two topics with fewer replicas than this version gives by default. */
+/** Two topics with fewer replicas than the default. */
 const FEW_COPIES = ['one', 'two']
 
 /** So each version opens closed and compacted segments, and metadata snapshots, of the other. */
@@ -111,7 +111,7 @@ class Upgrade implements Scene {
     // Every worker commits a transaction in every mix of versions.
     const commits = await secondsOf(this.load.nextAck())
     await this.#checkTopics(String(round))
-    if (round === RESTARTS.length - 1) await this.#checkNewDefaults()
+    if (round === RESTARTS.length - 1) await this.#checkDefaults()
     this.#notes.push(
       `node ${id} ${isUpgrade ? 'upgraded' : 'back'}: stop ${stop}, start ${start}, in sync ${inSync}, commits ${commits}`,
     )
@@ -182,7 +182,7 @@ class Upgrade implements Scene {
     }
   }
 
-  async #checkNewDefaults(): Promise<void> {
+  async #checkDefaults(): Promise<void> {
     await this.#client.createTopic('new')
     const look = async (): Promise<true> => {
       assert.equal((await this.#listReplicas()).get('new')?.[0]?.length, NODES)
@@ -194,6 +194,6 @@ class Upgrade implements Scene {
       assert.deepEqual(Object.fromEntries(minimums), { one: 1, two: 1, input: 2, new: 2 })
       return true
     }
-    await eventually('the new defaults', look)
+    await eventually('the defaults', look)
   }
 }

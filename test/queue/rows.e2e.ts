@@ -1,5 +1,5 @@
 /**
- * The rows of jobs on a real broker, and the migration of a queue that has none.
+ * The rows of jobs on a real broker, and beside programs of the last release.
  *
  * @module-tag long
  */
@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 
-import { alterConfigs, QUEUE_MARK } from '../../src/client/admin/index.ts'
 import { CANCEL_ALL_TESTS } from '../../src/queue/cancel-all-suite.fixture.ts'
 import type { openQueue, Queue } from '../../src/queue/package/index.ts'
 import { ROW_TESTS } from '../../src/queue/rows-suite.fixture.ts'
@@ -25,7 +24,7 @@ for (const [title, run] of Object.entries({ ...ROW_TESTS, ...CANCEL_ALL_TESTS })
   })
 }
 
-test('a rolling deploy from the last release migrates a queue under load, runs each job once, and stops no worker', async (context) => {
+test('a rolling deploy from the last release runs each job once under load, and stops no worker', async (context) => {
   const scene = sceneOf(context)
   const [main = ''] = await required(installCommit(LAST_RELEASE))
   const earlier: unknown = createRequire(main)(join(main, '../../queue/package/index.ts'))
@@ -37,13 +36,8 @@ test('a rolling deploy from the last release migrates a queue under load, runs e
     return { queue, goesOn: () => whenCount(own, own.length + 10) }
   }
   const adder = await openOld()
-  // Without the mark, that release gives the shared state version 1.
-  const delayed = { kind: 'topic', name: `${scene.name}.delayed` } as const
-  await alterConfigs(scene.client, delayed, [{ ...QUEUE_MARK, value: null }], false)
-  await sleep(500)
   await adder.add('', { id: 'before', delayMs: HOUR_MS })
   const reader = await openOld()
-  await expect(reader.get('before')).rejects.toMatchObject({ code: 'UNSUITABLE' })
   const load = new AbortController()
   const adding = (async () => {
     for (let index = 0; index < 20_000 && !load.signal.aborted; index++) {
@@ -65,9 +59,7 @@ test('a rolling deploy from the last release migrates a queue under load, runs e
     for (let count = 0; count < 2; count++) {
       workers.push(start(await scene.open()))
       for (const { goesOn } of workers) await goesOn()
-      await until('the backfill', async () =>
-        expect((await reader.get('before'))?.state).toBe('delayed'),
-      )
+      expect((await reader.get('before'))?.state).toBe('delayed')
       await workers.shift()?.queue.close()
     }
     workers.push(start(await openOld()))

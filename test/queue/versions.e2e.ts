@@ -73,10 +73,12 @@ describe('a replicated state machine', () => {
   }
 })
 
+/** The last release that stored no fingerprint of a machine without a version. */
+const RELEASE_0_7 = '8826f7e5'
 const EDITED = { ...UNNAMED, apply: payUpTo(500) }
 
 describe.each(['embedded', 'replicated'] as const)(
-  'a machine without a version that the last release wrote, %s',
+  'a machine without a version that 0.7 wrote, %s',
   { tags: 'ci' },
   (kind) => {
     const gaining = (...names: string[]) => ({
@@ -92,7 +94,7 @@ describe.each(['embedded', 'replicated'] as const)(
       'opens with %s, and is checked from then on',
       async ([, rules, paid, editedAgain], context) => {
         const log = newLog(kind, context)
-        const old = log.by(await released(LAST_RELEASE, kind))
+        const old = log.by(await released(RELEASE_0_7, kind))
         await run(old, UNNAMED, 50, 'snapshot', 400)
         expect((await log.check(rules)).state).toEqual({ paid })
         const shop = await log.open(rules)
@@ -101,7 +103,7 @@ describe.each(['embedded', 'replicated'] as const)(
         await shop.close()
         await expectRefusal(log.open(editedAgain), 'DIVERGED', /does not match/)
         log.events.length = 0
-        for (const place of [log, old, log]) expect(await run(place, rules)).toEqual({ paid })
+        expect(await run(log, rules)).toEqual({ paid })
         expect(log.events.filter(({ level }) => level !== 'info')).toEqual([])
       },
     )

@@ -1,7 +1,7 @@
 /**
  * Three instances of a replicated store go from the last release to this version one by one, and back,
- * while all of them move money. The first new one migrates the store from version 1 of its format.
- * Snapshots are frequent, so each version loads and compares those of the other.
+ * while all of them move money. Snapshots are frequent, so each version loads and compares those of
+ * the other.
  *
  * @module-tag ci
  */
@@ -9,12 +9,11 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import * as current from '../../src/replicated/package/index.ts'
-import { installCommit } from '../deploy/earlier-version.ts'
+import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
 import { byDepth } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
-const RELEASE = '8826f7e5'
 const TRANSFERS_PER_STEP = byDepth(60, 60, 1000)
 const CALLERS = 4
 /** Keys that need escapes, and that UTF-8 and UTF-16 sort differently. */
@@ -38,7 +37,7 @@ function transfer(wallet: Wallet, number: number): Promise<number> {
 }
 
 test('a rolling deploy from the last release under load, and back, loses and repeats nothing', async () => {
-  const [main = ''] = await required(installCommit(RELEASE))
+  const [main = ''] = await required(installCommit(LAST_RELEASE))
   const entry = pathToFileURL(join(main, '../../replicated/package/index.ts'))
   const earlier = (await import(entry.href)) as Release
   await using kafka = await startTestCluster({ brokers: 1 })
