@@ -9,7 +9,7 @@ import { useAnswer } from '../state/answer.ts'
 import { read } from '../state/calls.ts'
 import type {
   LogCalls,
-  StoreError,
+  StoreErrorView,
   StoreRow,
   StoreShown,
   StoreState,
@@ -82,7 +82,7 @@ export function StoreLead({
 interface WaitsProps {
   store: StoreState
   /** Their texts are only for those who may see messages. */
-  errors: readonly StoreError[]
+  errors: readonly StoreErrorView[]
 }
 
 /** How full it is and what waits in it, which follows the store. */
@@ -138,7 +138,7 @@ export function StoreWaits({ store, errors }: WaitsProps) {
   )
 }
 
-function LastError({ partition, sinceMs, message, record, remedies, ...wait }: StoreError) {
+function LastError({ partition, sinceMs, message, record, remedies, ...wait }: StoreErrorView) {
   return (
     <>
       <p>

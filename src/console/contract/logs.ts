@@ -20,7 +20,7 @@ export interface LogCalls {
       cause: string | null
       snapshotCause: string | null
       /** The last errors of a store. */
-      errors: readonly StoreError[]
+      errors: readonly StoreErrorView[]
       changes: readonly LogChange[]
       unknown: readonly string[]
     }
@@ -72,7 +72,7 @@ export interface StoreWait {
   failsSinceMs: number | null
 }
 
-export interface StoreError extends Pick<StoreWait, 'kind' | 'name'> {
+export interface StoreErrorView extends Pick<StoreWait, 'kind' | 'name'> {
   /** Null unless one partition of an inbox fails. */
   partition: number | null
   sinceMs: number

@@ -1,12 +1,12 @@
 /** The errors of a store's outboxes and inboxes, each with the commands that get past it. */
 import { commandLine } from '../../client/groups/index.ts'
 import type { Wait } from '../../store/description/index.ts'
-import type { StoreError } from '../contract/index.ts'
+import type { StoreErrorView } from '../contract/index.ts'
 
-type Remedies = StoreError['remedies']
+type Remedies = StoreErrorView['remedies']
 
 /** An inbox has one error for each partition that fails. */
-export function errorsOf(store: string, wait: Wait): StoreError[] {
+export function errorsOf(store: string, wait: Wait): StoreErrorView[] {
   const { kind, name, error, partitionErrors = [] } = wait
   if (error === null) return []
   const errors = partitionErrors.map(({ partition, offset, message, sinceMs, obstacle }) => {
