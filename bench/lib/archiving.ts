@@ -1,9 +1,9 @@
 /** Nodes that archive, and what their archiver says of itself. */
 import { pathToFileURL } from 'node:url'
-import type { ArchiverReport, BackupReport, ReportedPoint } from '../../src/http/index.ts'
+import type { ArchiverReport, BackupReport, ReportedPoint } from '../../src/http-reports/index.ts'
+import { eventually } from '../../test/harness/eventually.ts'
 import { Metrics } from '../../test/harness/metrics.ts'
 import { freePorts } from '../../test/harness/processes.ts'
-import { eventually } from '../../test/harness/eventually.ts'
 import type { Settings } from './servers.ts'
 
 const PATIENCE_MS = 120_000

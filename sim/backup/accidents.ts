@@ -5,7 +5,7 @@
  */
 import { present } from '../../src/base/index.ts'
 import type { Prng } from '../../src/base/index.ts'
-import type { ArchiverReport } from '../../src/http/index.ts'
+import type { ArchiverReport } from '../../src/http-reports/index.ts'
 import { createTopic } from '../cluster/transactions/requests.ts'
 import { Violation } from '../violation.ts'
 import { disksOf, Life } from './life.ts'

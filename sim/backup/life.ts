@@ -1,6 +1,6 @@
 /** A cluster with the original's id and `backup.url`, on machines that begin with some copy of its disks. */
 import { present } from '../../src/base/index.ts'
-import type { ArchiverReport } from '../../src/http/index.ts'
+import type { ArchiverReport } from '../../src/http-reports/index.ts'
 import type { MetadataImage } from '../../src/metadata/index.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import { buildBatch } from '../../src/records/index.ts'

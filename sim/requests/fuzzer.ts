@@ -1,6 +1,6 @@
 /** A client that plays one persona after another. Between the calls of its routine it makes any other. */
 import type { Prng } from '../../src/base/index.ts'
-import { shareKeyOf } from '../../src/coordinators/share-state/index.ts'
+import { shareKeyOf } from '../../src/coordinator-records/share-state/index.ts'
 import {
   coordinatorPartition,
   OFFSETS_TOPIC,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { HttpNode } from '../client/http/index.ts'
 import type { ClientIo } from '../client/index.ts'
-import type { ArchiverReport, BackupReport } from '../http/index.ts'
+import type { ArchiverReport, BackupReport } from '../http-reports/index.ts'
 import { afterDeletion, allDisksLost, backupOf, restoreAfterLoss, unarchivedOf } from './backup.ts'
 import type { Backup } from './backup.ts'
 import { checkBackup } from './checks/backup-checks.ts'

@@ -3,7 +3,12 @@
  * a backup protects against that failure. Pure.
  */
 import { formatAgo, partitionKey } from '../base/index.ts'
-import type { ArchiverReport, BackupReport, ReportedGap, ReportedPoint } from '../http/index.ts'
+import type {
+  ArchiverReport,
+  BackupReport,
+  ReportedGap,
+  ReportedPoint,
+} from '../http-reports/index.ts'
 
 /** What the nodes' reports say together. */
 export type Backup =

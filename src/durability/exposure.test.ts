@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { NodeReplicas } from '../client/http/index.ts'
-import type { ReplicaDurability } from '../http/index.ts'
+import type { ReplicaDurability } from '../http-reports/index.ts'
 import { EVERYTHING, exposureOf, NO_RACK, sumOf } from './exposure.ts'
 
 const RACKS = new Map([

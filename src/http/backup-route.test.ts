@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import type { ArchiverReport } from '../http-reports/index.ts'
 import { emptyImage } from '../metadata/index.ts'
 import type { HttpCaller } from './access.ts'
-import type { ArchiverReport } from './backup-report.ts'
 import { backupReport } from './backup-route.ts'
 import { servedNode } from './served-node.fixture.ts'
 

@@ -1,8 +1,8 @@
 /** The answer of `GET /api/backup`. */
+import type { BackupReport, ReportedPoint } from '../http-reports/index.ts'
 import { archiverCandidates, electedArchiver } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
 import type { HttpCaller } from './access.ts'
-import type { BackupReport, ReportedPoint } from './backup-report.ts'
 import type { ServedNode } from './route.ts'
 
 /** A partition in a sentence, as `topic/id/3` or `topic-3`. */

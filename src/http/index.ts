@@ -16,22 +16,7 @@ export type { HostRules, HttpCaller, AuthenticatedHttpHandler } from './access.t
 export { isPrivate, logIn } from './login.ts'
 export type { Users } from './login.ts'
 export { callNodeRoute } from './node-routes.ts'
-export type {
-  CommittedOffsetsReport,
-  HighWatermarksReport,
-  MetricsHistory,
-  TrafficReport,
-} from './history-report.ts'
-export type { SampledValue, RunLengthSeries, TopicFilter, TrafficMetric } from './history-report.ts'
 export type { LogCopy, LogFacts, LogSize } from './local-logs.ts'
-export type {
-  DurabilityReport,
-  NodeEvent,
-  NodeReport,
-  RefusedWrite,
-  ReplicaDurability,
-} from './reports.ts'
-export type { BriefReplica, ShareGroupReport, SharePartitionReport } from './reports.ts'
 export { asBroker } from './route.ts'
 export type { ConsoleJob, ServedNode, WebConsole } from './route.ts'
 export { WATCH_MS } from './stopwatch.ts'
@@ -52,11 +37,3 @@ export async function loadGuard(
   const { HttpGuard } = await import('./guard.ts')
   return new HttpGuard(options).inFrontOf(routes)
 }
-export { isNewFork } from './backup-report.ts'
-export type {
-  ArchiverReport,
-  BackupReport,
-  ReportedGap,
-  ReportedLine,
-  ReportedPoint,
-} from './backup-report.ts'

@@ -3,13 +3,6 @@
  * authorized to see.
  */
 import manifest from '../../package.json' with { type: 'json' }
-import { TimeSlice, openFilesMax } from '../io/index.ts'
-import type { Clock } from '../io/index.ts'
-import type { LogDirStatus } from '../log/index.ts'
-import type { Partition } from '../replication/index.ts'
-import type { Right } from '../security/acls/index.ts'
-import { seesTopic } from './access.ts'
-import type { HttpCaller } from './access.ts'
 import type {
   BriefReplica,
   LeaderKnowledge,
@@ -17,7 +10,14 @@ import type {
   NodeEvent,
   NodeReport,
   ReplicaDurability,
-} from './reports.ts'
+} from '../http-reports/index.ts'
+import { openFilesMax, TimeSlice } from '../io/index.ts'
+import type { Clock } from '../io/index.ts'
+import type { LogDirStatus } from '../log/index.ts'
+import type { Partition } from '../replication/index.ts'
+import type { Right } from '../security/acls/index.ts'
+import { seesTopic } from './access.ts'
+import type { HttpCaller } from './access.ts'
 import type { ServedNode } from './route.ts'
 
 export function nodeReport(node: ServedNode, visitor: HttpCaller | null): NodeReport {

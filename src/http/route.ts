@@ -1,13 +1,17 @@
 /** The type of an entry in `routes.ts`, and the parts of the node that a route may use. */
+import type {
+  ArchiverReport,
+  MetricsHistory,
+  NodeEvent,
+  RefusedWrite,
+  SharePartitionReport,
+} from '../http-reports/index.ts'
 import type { Clock, Metrics } from '../io/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { SeenCertificate } from '../security/risks/index.ts'
 import type { AccessRules, HttpCaller } from './access.ts'
-import type { ArchiverReport } from './backup-report.ts'
-import type { MetricsHistory } from './history-report.ts'
-import type { NodeEvent, RefusedWrite, SharePartitionReport } from './reports.ts'
 import type { Stopwatch } from './stopwatch.ts'
 import type { TopicsVersion } from './topics-version.ts'
 

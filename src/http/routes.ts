@@ -2,9 +2,9 @@
  * Every route of a node: who may call it, and what it answers. The first entry that matches wins.
  * The routers, the guard and docs/reference/http.md all follow from this list.
  */
+import type { BackupReport, NodeEvent, NodeReport } from '../http-reports/index.ts'
 import type { Clock } from '../io/index.ts'
 import { refusalOf, seesTopic } from './access.ts'
-import type { BackupReport } from './backup-report.ts'
 import { backupReport } from './backup-route.ts'
 import { flushLogs, logCopies, logEnds, logFacts, logSizes } from './local-logs.ts'
 import type { LogFacts, LogSize } from './local-logs.ts'
@@ -18,7 +18,6 @@ import {
   seesEvent,
   shareGroupJson,
 } from './reporting.ts'
-import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
 import type { Call, ConsoleJob, Route, ServedNode } from './route.ts'
 import type { Sightings } from './stopwatch.ts'

@@ -1,13 +1,13 @@
 /** Opens a node's HTTP port, and gives the modules `http` and `console` access to the node. */
 import { present } from '../base/index.ts'
 import { loadConsole } from '../console/index.ts'
+import type { SharePartitionReport } from '../http-reports/index.ts'
 import { loadGuard, loadRoutes } from '../http/index.ts'
 import type {
+  AuthenticatedHttpHandler,
   HostRules,
   ServedNode,
-  SharePartitionReport,
   Users,
-  AuthenticatedHttpHandler,
   WebConsole,
 } from '../http/index.ts'
 import { serveHttp } from '../io/index.ts'

@@ -3,7 +3,7 @@
  * log reaches a position that a coordinator stores, and where a leader epoch ends.
  */
 import { byTopic, partitionName, retryDelayMs } from '../base/index.ts'
-import { NO_HISTORY } from '../coordinators/runtime/index.ts'
+import { NO_HISTORY } from '../coordinator-records/index.ts'
 import type { Histories, PartitionId } from '../coordinators/runtime/index.ts'
 import { sleep } from '../io/index.ts'
 import { isRestoring } from '../metadata/index.ts'

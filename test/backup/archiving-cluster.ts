@@ -1,12 +1,11 @@
 /** Three real nodes that archive, and what they say about it. */
 import assert from 'node:assert/strict'
-
-import type { ArchiverReport, BackupReport } from '../../src/http/index.ts'
+import type { ArchiverReport, BackupReport } from '../../src/http-reports/index.ts'
 import type { Settings } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
-import { freePorts, type Child, type Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
+import { freePorts, type Child, type Finished } from '../harness/processes.ts'
 
 const PATIENCE_MS = 180_000
 

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest'
 import { createTopic, groupOffsets } from '../../src/client/admin/index.ts'
-import { updateRecord } from '../../src/coordinators/share-state/records.ts'
+import { updateRecord } from '../../src/coordinator-records/share-state/index.ts'
 import { JobQueue } from '../../src/queue/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import { OLD_ID, RestoreScene } from './restore-topic.fixture.ts'

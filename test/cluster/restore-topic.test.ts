@@ -4,7 +4,6 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
-
 import { present } from '../../src/base/index.ts'
 import {
   alterConfigs,
@@ -14,11 +13,11 @@ import {
   describeConfigs,
 } from '../../src/client/admin/index.ts'
 import { END, listOffsets, START } from '../../src/client/offsets/index.ts'
-import { offsetCommitRecord } from '../../src/coordinators/groups/records.ts'
-import { updateRecord } from '../../src/coordinators/share-state/records.ts'
-import { transactionRecord } from '../../src/coordinators/transactions/records.ts'
-import * as protocol from '../../src/protocol/index.ts'
+import { offsetCommitRecord } from '../../src/coordinator-records/index.ts'
+import { updateRecord } from '../../src/coordinator-records/share-state/index.ts'
+import { transactionRecord } from '../../src/coordinator-records/transactions/index.ts'
 import { RestoreAppendRequest, RestoreAppendResponse } from '../../src/protocol/extensions/index.ts'
+import * as protocol from '../../src/protocol/index.ts'
 import {
   buildBatch,
   buildEndTransactionMarker,

@@ -5,7 +5,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import { present, ZERO_UUID } from '../../src/base/index.ts'
-import type { NodeEvent } from '../../src/http/index.ts'
+import type { NodeEvent } from '../../src/http-reports/index.ts'
 import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
 import type { Settings } from '../../src/node/test-world.fixture.ts'
 import * as m from '../../src/protocol/index.ts'

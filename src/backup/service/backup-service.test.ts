@@ -11,7 +11,7 @@ import {
   describeConfigs,
 } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
-import type { ArchiverReport } from '../../http/index.ts'
+import type { ArchiverReport } from '../../http-reports/index.ts'
 import { cluster, standalone } from '../../node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../node/storage/nodes.fixture.ts'
 import * as api from '../../protocol/index.ts'

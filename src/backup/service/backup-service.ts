@@ -1,6 +1,6 @@
 /** Runs on every broker with `backup.url`, and archives for as long as that broker is elected. */
 import { crc32c } from '../../base/index.ts'
-import type { ArchiverReport } from '../../http/index.ts'
+import type { ArchiverReport } from '../../http-reports/index.ts'
 import type { Io, StoreSettings } from '../../io/index.ts'
 import { backupRetentions, electedArchiver, longestRetentionMs } from '../../metadata/index.ts'
 import type { BrokerAccess } from '../source/local-broker.ts'

@@ -2,7 +2,7 @@
  * The interface between a broker and its archiver. All arguments and results are plain data, so
  * that they can cross threads.
  */
-import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
+import type { ArchiverReport, ReportedGap } from '../../http-reports/index.ts'
 import type { StoreSettings } from '../../io/index.ts'
 import type { LocalBroker } from '../source/local-broker.ts'
 

@@ -1,4 +1,4 @@
-import { isNewFork } from '../../http/index.ts'
+import { isNewFork } from '../../http-reports/index.ts'
 import type { Io } from '../../io/index.ts'
 import type { ArchiverSupervisor } from './supervisor.ts'
 

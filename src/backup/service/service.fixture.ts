@@ -1,6 +1,6 @@
 /** Simulated nodes with a backup, and what their store holds. */
 import { ArchiveReader } from '../../archive/index.ts'
-import type { ArchiverReport } from '../../http/index.ts'
+import type { ArchiverReport } from '../../http-reports/index.ts'
 import type { TestNode } from '../../node/storage/nodes.fixture.ts'
 import { SimStore } from '../../world/index.ts'
 

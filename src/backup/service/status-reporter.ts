@@ -1,7 +1,7 @@
 /** Turns the archiver's activity into status reports, and into events for the broker's log. */
 import { ArchiveError, clauseOf } from '../../archive/index.ts'
 import type { Archiver, ArchiverEvent, Gap, Line, Point } from '../../archive/index.ts'
-import type { ReportedGap, ReportedLine, ReportedPoint } from '../../http/index.ts'
+import type { ReportedGap, ReportedLine, ReportedPoint } from '../../http-reports/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import { partitionOfLog } from '../names.ts'
 import type { BackupEvent, BackupStatus } from './link.ts'

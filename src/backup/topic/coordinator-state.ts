@@ -5,13 +5,17 @@
 import { inStoredOrder } from '../../archive/index.ts'
 import type { LogExtent, Point } from '../../archive/index.ts'
 import { present, ZERO_UUID } from '../../base/index.ts'
-import { readKey, StoredOffsets } from '../../coordinators/groups/index.ts'
+import { readKey } from '../../coordinator-records/index.ts'
+import {
+  readTransaction,
+  readTransactionalId,
+} from '../../coordinator-records/transactions/index.ts'
+import type { Transaction } from '../../coordinator-records/transactions/index.ts'
+import { StoredOffsets } from '../../coordinators/groups/index.ts'
 import { applyBatch } from '../../coordinators/runtime/index.ts'
 import type { Fold } from '../../coordinators/runtime/index.ts'
 import { ShareStates } from '../../coordinators/share-state/index.ts'
 import type { StoredShareState } from '../../coordinators/share-state/index.ts'
-import { readTransaction, readTransactionalId } from '../../coordinators/transactions/index.ts'
-import type { Transaction } from '../../coordinators/transactions/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import { wholeBatches } from '../../records/index.ts'
 import type { TopicPlan } from './plan.ts'

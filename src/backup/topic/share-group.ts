@@ -13,9 +13,10 @@ import {
 } from '../../client/admin/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { NO_HISTORY } from '../../coordinators/runtime/index.ts'
+import { NO_HISTORY } from '../../coordinator-records/index.ts'
+import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 import { ACKNOWLEDGED, ARCHIVED } from '../../coordinators/share-state/index.ts'
-import type { StateBatch, StoredShareState } from '../../coordinators/share-state/index.ts'
+import type { StoredShareState } from '../../coordinators/share-state/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import {

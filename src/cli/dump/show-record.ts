@@ -1,7 +1,7 @@
 /** Decodes records for display: control, metadata, group and offset, and application records. */
 import { bytesToJson } from '../../client/decoding/index.ts'
 import { readInternalRecord } from '../../client/decoding/internal/index.ts'
-import { readKey } from '../../coordinators/groups/index.ts'
+import { readKey } from '../../coordinator-records/index.ts'
 import { coordinatorTopics, decodeRecord } from '../../metadata/index.ts'
 import {
   controlTypes,

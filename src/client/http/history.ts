@@ -6,7 +6,7 @@ import type {
   CommittedOffsetsReport,
   HighWatermarksReport,
   TrafficReport,
-} from '../../http/index.ts'
+} from '../../http-reports/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { UnreachableError } from '../errors.ts'
 import { joinLag, joinTraffic } from './join-history.ts'

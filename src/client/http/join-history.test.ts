@@ -4,7 +4,7 @@ import type {
   HighWatermarksReport,
   SampledValue,
   TrafficReport,
-} from '../../http/index.ts'
+} from '../../http-reports/index.ts'
 import { joinLag, joinTraffic } from './join-history.ts'
 
 /** One value for each slot from 1 on. */

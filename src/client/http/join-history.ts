@@ -7,11 +7,11 @@ import { partitionName } from '../../base/index.ts'
 import type {
   CommittedOffsetsReport,
   HighWatermarksReport,
-  SampledValue,
   RunLengthSeries,
+  SampledValue,
   TrafficMetric,
   TrafficReport,
-} from '../../http/index.ts'
+} from '../../http-reports/index.ts'
 
 export interface Answers<Report> {
   /** By node id. */

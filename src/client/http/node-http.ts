@@ -3,14 +3,14 @@
  * client gets each port from the broker's `http.listener` with DescribeConfigs. The HTTP response
  * identifies the node that sent it.
  */
-import type { NodeEvent, NodeReport } from '../../http/index.ts'
+import type { NodeEvent, NodeReport } from '../../http-reports/index.ts'
 import { isLoopback } from '../../io/index.ts'
 import type { FetchJson } from '../../io/index.ts'
 import { formatAddress } from '../address.ts'
 import type { Broker } from '../admin/brokers.ts'
 import { brokerSettings } from '../admin/effective-configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { KafkaError, isRetriable, UnreachableError } from '../errors.ts'
+import { isRetriable, KafkaError, UnreachableError } from '../errors.ts'
 import { httpUrl } from './address.ts'
 import type { HttpAddress } from './address.ts'
 

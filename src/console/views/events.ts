@@ -1,6 +1,6 @@
 /** The events of all nodes on one time line, the newest first. */
 import * as v from 'valibot'
-import type { NodeEvent } from '../../http/index.ts'
+import type { NodeEvent } from '../../http-reports/index.ts'
 import type { ClusterEvent, Views } from '../contract/index.ts'
 import { missingTexts } from '../core/cluster.ts'
 import { firstOf, inOrder, listQuery, matches } from '../core/endpoint.ts'

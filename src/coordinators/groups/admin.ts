@@ -3,6 +3,7 @@
  * org.apache.kafka.coordinator.group.GroupMetadataManager (`describeGroups`, `listGroups`),
  * GroupCoordinatorShard (`deleteGroups`).
  */
+import { offsetTombstone } from '../../coordinator-records/index.ts'
 import {
   DeleteGroupsApi,
   DescribeGroupsApi,
@@ -13,7 +14,6 @@ import type { ListGroupsRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { describeMissing, findGroup } from './kind.ts'
 import type { Deletion, DescribedGroup, GroupsState, GroupStep, GroupView } from './kind.ts'
-import { offsetTombstone } from './records.ts'
 import { routed } from './request.ts'
 
 /**

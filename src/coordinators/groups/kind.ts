@@ -3,6 +3,7 @@
  * state and the step that a kind works with. The kinds are listed in `kinds.ts`. All other code
  * reaches a group through {@link findGroup}.
  */
+import { groupTombstone } from '../../coordinator-records/index.ts'
 import type { Entropy, TimeSliceSource } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type {
@@ -14,7 +15,6 @@ import type {
   SyncGroupResponse,
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import type { Message } from '../../wire/index.ts'
 import { Step } from '../runtime/index.ts'
 import type {
   Coordinator,
@@ -27,7 +27,6 @@ import type {
 import type { ShareStateRpcs } from '../share-state/index.ts'
 import type { GroupConfig } from './config.ts'
 import { StoredOffsets } from './offsets/stored.ts'
-import { groupTombstone } from './records.ts'
 
 export interface GroupKind {
   /** The APIs that only this kind serves. They become part of `groupRequests`. */
@@ -53,13 +52,6 @@ export interface GroupKind {
   /** Throws AssertionError if the kind's state contradicts itself. May be costly. */
   checkInvariants(state: GroupsState): void
 }
-
-/** How `highwater dump` shows a type of record. `subject` says what the second string of the key is, if it has one. */
-export type RecordLayout = readonly [
-  name: string,
-  value: Message<unknown, unknown>,
-  subject?: 'member' | 'regex',
-]
 
 /** A group of any kind, as the offset and admin requests see it. Valid for one step. */
 export interface GroupView {

@@ -1,10 +1,11 @@
 /** Runs the group state machine without a shard. The test controls time, the log and commits. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { assert, ZERO_UUID } from '../../base/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { BrokerSettings, emptyImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { fakeTopics } from '../runtime/fakes.fixture.ts'
-import type { Action, Decide, DraftRecord, Machine, TopicsView } from '../runtime/index.ts'
+import type { Action, Decide, Machine, TopicsView } from '../runtime/index.ts'
 import { deleteGroup, describeGroup, listedGroups } from './admin.ts'
 import type { Group, JoinAnswer, SyncAnswer } from './classic/group.ts'
 import { onHeartbeat, onLeave } from './classic/heartbeat.ts'

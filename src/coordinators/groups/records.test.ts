@@ -1,7 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ZERO_UUID } from '../../base/index.ts'
-import { readForeignKey } from './foreign/records.ts'
 import {
   groupMetadataRecord,
   groupTombstone,
@@ -10,8 +9,9 @@ import {
   readGroupMetadata,
   readKey,
   readOffsetCommit,
-} from './records.ts'
-import type { CommittedOffset } from './records.ts'
+} from '../../coordinator-records/index.ts'
+import type { CommittedOffset } from '../../coordinator-records/index.ts'
+import { readForeignKey } from './foreign/records.ts'
 
 const committed: CommittedOffset = {
   offset: 42,

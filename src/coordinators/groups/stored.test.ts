@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { ZERO_UUID } from '../../base/index.ts'
-import { ClassicGroups, groupFromLog } from './classic/stored.ts'
-import { ForeignGroups } from './foreign/stored.ts'
-import { CoreHarness } from './machine.fixture.ts'
 import {
   groupMetadataRecord,
   groupTombstone,
   offsetCommitRecord,
   offsetTombstone,
-} from './records.ts'
+} from '../../coordinator-records/index.ts'
+import { ClassicGroups, groupFromLog } from './classic/stored.ts'
+import { ForeignGroups } from './foreign/stored.ts'
+import { CoreHarness } from './machine.fixture.ts'
 
 function commitOf(partition: number, offset: number): { key: Buffer; value: Buffer | null } {
   return offsetCommitRecord('g', 't', partition, {

@@ -1,4 +1,5 @@
 /** Packs a shard's records into batches, and applies the batches read from its log. */
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import {
   buildBatch,
   COMMIT,
@@ -8,9 +9,7 @@ import {
   readRecords,
 } from '../../records/index.ts'
 import type { BatchHeader, Codec } from '../../records/index.ts'
-import { Writer } from '../../wire/index.ts'
-import type { Message } from '../../wire/index.ts'
-import type { DraftRecord, LoggedRecord, RecordsProducer, TransactionMarker } from './machine.ts'
+import type { LoggedRecord, RecordsProducer, TransactionMarker } from './machine.ts'
 
 /** Bytes that a record needs besides its key and value: lengths, deltas, attributes. */
 const RECORD_OVERHEAD_BYTES = 32
@@ -20,19 +19,6 @@ const BATCH_OVERHEAD_BYTES = 128
 export interface Fold {
   apply(record: LoggedRecord): void
   applyMarker(marker: TransactionMarker): void
-}
-
-/** Encodes a key or value. The int16 `prefix` is the type of a key, or the version of a value. */
-export function encodePrefixed<D>(
-  prefix: number,
-  schema: Message<unknown, D>,
-  version: number,
-  draft: D,
-): Buffer {
-  const writer = new Writer()
-  writer.int16(prefix)
-  schema.encode(writer, version, draft)
-  return writer.toBuffer()
 }
 
 /** Builds one batch with timestamp `nowMs`. The log sets its base offset and leader epoch. */

@@ -1,8 +1,8 @@
 /** A fake clock, log and telemetry that a test controls. */
+import { NO_HISTORY } from '../../coordinator-records/index.ts'
 import type { Clock, LogLevel, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { offsetEndOf, readBatchHeader, stampBatch } from '../../records/index.ts'
-import { NO_HISTORY } from './histories.ts'
 import type { Histories } from './histories.ts'
 import type { KnownTopic, TopicsView } from './machine.ts'
 import { ShardLogError } from './shard-log.ts'

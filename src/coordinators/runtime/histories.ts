@@ -8,18 +8,6 @@
  * capped at the offset where the later epochs begin.
  */
 import type { Uuid } from '../../base/index.ts'
-import { field, int32 } from '../../wire/index.ts'
-
-/** The history epoch of a position that is taken as it is. */
-export const NO_HISTORY = -1
-
-/** Highwater's own tag in the records of coordinators. Apache Kafka skips it, and counts from 0. */
-export const OWN_TAG = 10_000
-
-/** @param since the first flexible version of the record */
-export function historyEpochField(since: number) {
-  return field(int32, { since, tag: OWN_TAG, default: NO_HISTORY })
-}
 
 export interface PartitionId {
   readonly topicId: Uuid

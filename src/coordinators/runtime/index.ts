@@ -1,14 +1,13 @@
-export { applyBatch, encodePrefixed } from './batches.ts'
+export { applyBatch } from './batches.ts'
 export type { Fold } from './batches.ts'
 export { Coordinator } from './coordinator.ts'
 export type { AnyCoordinator, CoordinatorOptions } from './coordinator.ts'
-export { historyEpochField, NO_HISTORY, OWN_TAG, waitForLeader } from './histories.ts'
+export { waitForLeader } from './histories.ts'
 export type { Histories, PartitionId } from './histories.ts'
 export { hasPartition, Step } from './machine.ts'
 export type {
   Action,
   Decide,
-  DraftRecord,
   KnownTopic,
   LoggedRecord,
   Machine,

@@ -7,6 +7,7 @@
  */
 import { assert } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import type { LogFields, LogLevel } from '../../io/index.ts'
 
 /**
@@ -26,13 +27,6 @@ export type Decide<S, Answer> = (step: S, request: RequestId<Answer>) => void
  * append failed or the commit timed out, it is the error code for the client.
  */
 type FollowUp<S> = (step: S, errorCode: number) => void
-
-/** A record to append. */
-export interface DraftRecord {
-  readonly key: Buffer
-  /** null deletes the key. */
-  readonly value: Buffer | null
-}
 
 /**
  * A record of the log, replayed or just appended. The buffers are views: copy them to keep them.

@@ -13,6 +13,7 @@
  * While the partition may have a newer leader, the shard refuses all requests.
  */
 import { assert } from '../../base/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { contain } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -22,15 +23,7 @@ import { applyBatch, draftBatch, partsOf } from './batches.ts'
 import type { Fold } from './batches.ts'
 import { CommitQueue } from './commit-queue.ts'
 import { replayLog } from './load-driver.ts'
-import type {
-  Action,
-  Counted,
-  Decide,
-  DraftRecord,
-  Machine,
-  RecordsProducer,
-  Step,
-} from './machine.ts'
+import type { Action, Counted, Decide, Machine, RecordsProducer, Step } from './machine.ts'
 import { coordinatorError, ShardLogError } from './shard-log.ts'
 import type { ShardLog } from './shard-log.ts'
 import { TimerSet } from './timers.ts'

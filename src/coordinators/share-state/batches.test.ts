@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
+import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 import { mergeBatches } from './batches.ts'
-import type { StateBatch } from './batches.ts'
 
 const batches = fc.array(
   fc

@@ -2,17 +2,9 @@
  * State batches: what has happened to the records of a share-partition, as ranges of offsets.
  * Rules: org.apache.kafka.coordinator.share.PersisterStateBatchCombiner.
  */
+import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 
 export const [AVAILABLE, ACKNOWLEDGED, ARCHIVING, ARCHIVED] = [0, 2, 3, 4]
-
-export interface StateBatch {
-  readonly firstOffset: number
-  /** Inclusive. */
-  readonly lastOffset: number
-  /** One of the four above. */
-  readonly deliveryState: number
-  readonly deliveryCount: number
-}
 
 /**
  * Returns sorted batches that do not overlap, lie at or above `startOffset`, and are as long as they

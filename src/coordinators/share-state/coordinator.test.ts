@@ -1,7 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
+import {
+  readStateRecord,
+  snapshotRecord,
+  updateRecord,
+} from '../../coordinator-records/share-state/index.ts'
+import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { draftBatch } from '../runtime/batches.ts'
 import {
   FakeClock,
   FakeLog,
@@ -10,11 +17,8 @@ import {
   NO_HISTORIES,
   settle,
 } from '../runtime/fakes.fixture.ts'
-import type { StateBatch } from './batches.ts'
 import { shareCoordinator } from './machine.ts'
 import { SURPLUS_RECORDS_MAX } from './pruning.ts'
-import { readStateRecord, snapshotRecord, updateRecord } from './records.ts'
-import { draftBatch } from '../runtime/batches.ts'
 import { shareStateRequests as requests } from './requests.ts'
 import type { StateCall } from './requests.ts'
 import { NO_STATE } from './state.ts'

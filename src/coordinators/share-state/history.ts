@@ -3,11 +3,11 @@
  * the lost offsets, and the old state would mark them as finished. See `../runtime/histories.ts`.
  */
 import { INT32_MAX, partitionName } from '../../base/index.ts'
-import { NO_HISTORY } from '../runtime/index.ts'
+import { NO_HISTORY } from '../../coordinator-records/index.ts'
+import { shareKeyOf, snapshotRecord } from '../../coordinator-records/share-state/index.ts'
+import type { SharePartitionKey, Snapshot } from '../../coordinator-records/share-state/index.ts'
 import { ACKNOWLEDGED, ARCHIVED } from './batches.ts'
 import { keepPruned } from './pruning.ts'
-import { shareKeyOf, snapshotRecord } from './records.ts'
-import type { SharePartitionKey, Snapshot } from './records.ts'
 import { nextSnapshot } from './state.ts'
 import type { ShareCoordinator, ShareStateStep } from './state.ts'
 

@@ -1,8 +1,5 @@
 export { ACKNOWLEDGED, ARCHIVED } from './batches.ts'
-export type { StateBatch } from './batches.ts'
 export { shareCoordinator } from './machine.ts'
-export { readStateRecord, shareKeyOf } from './records.ts'
-export type { SharePartitionKey } from './records.ts'
 export { shareStateRequests } from './requests.ts'
 export type {
   ShareStateRpcs,

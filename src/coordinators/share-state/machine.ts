@@ -1,10 +1,10 @@
 /** The share coordinator, and its state machine for one `__share_group_state` partition. */
 import type { Uuid } from '../../base/index.ts'
+import { snapshotRecord } from '../../coordinator-records/share-state/index.ts'
 import { coordinatorTopics } from '../../metadata/index.ts'
 import { Coordinator } from '../runtime/index.ts'
 import type { Machine } from '../runtime/index.ts'
 import { keepPruned } from './pruning.ts'
-import { snapshotRecord } from './records.ts'
 import { awaitingLetters, remindLater } from './reminders.ts'
 import { ShareStates, ShareStateStep } from './state.ts'
 import type { ShareCoordinator, ShareStateOptions } from './state.ts'

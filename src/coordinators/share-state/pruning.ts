@@ -6,7 +6,7 @@
  *
  * A timer runs only while there is something to delete.
  */
-import { snapshotRecord } from './records.ts'
+import { snapshotRecord } from '../../coordinator-records/share-state/index.ts'
 import { nextSnapshot } from './state.ts'
 import type { ShareStates, ShareStateStep } from './state.ts'
 

@@ -4,8 +4,8 @@
  * fetch comes, and only the share coordinator knows of the dead letters. So the coordinator reminds
  * the leader until they are written. A timer runs only while dead letters are pending.
  */
+import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 import { ARCHIVING, AVAILABLE } from './batches.ts'
-import type { StateBatch } from './batches.ts'
 import type { ShareStateStep } from './state.ts'
 
 /** A leader that has the share-partition loaded is usually done long before. */

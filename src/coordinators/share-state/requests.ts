@@ -2,14 +2,23 @@
  * What brokers ask of the share coordinator (APIs 83 to 87), for one share-partition at a time.
  * Rules: org.apache.kafka.coordinator.share.ShareCoordinatorShard.
  */
+import { NO_HISTORY } from '../../coordinator-records/index.ts'
+import {
+  shareKeyOf,
+  snapshotRecord,
+  updateRecord,
+} from '../../coordinator-records/share-state/index.ts'
+import type {
+  SharePartitionKey,
+  Snapshot,
+  StateBatch,
+  Update,
+} from '../../coordinator-records/share-state/index.ts'
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
-import { hasPartition, NO_HISTORY, waitForLeader } from '../runtime/index.ts'
+import { hasPartition, waitForLeader } from '../runtime/index.ts'
 import { ARCHIVED, mergeBatches } from './batches.ts'
-import type { StateBatch } from './batches.ts'
 import { fitToLog } from './history.ts'
 import { keepPruned } from './pruning.ts'
-import { shareKeyOf, snapshotRecord, updateRecord } from './records.ts'
-import type { SharePartitionKey, Snapshot, Update } from './records.ts'
 import { awaitsLetters, remindLater } from './reminders.ts'
 import { nextSnapshot, NO_STATE, updated } from './state.ts'
 import type { ShareCoordinator, ShareStateStep, Stored } from './state.ts'

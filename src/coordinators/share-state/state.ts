@@ -3,8 +3,15 @@
  * in which a request is decided.
  */
 import { assert } from '../../base/index.ts'
+import { NO_HISTORY } from '../../coordinator-records/index.ts'
+import { readStateRecord, shareKeyOf } from '../../coordinator-records/share-state/index.ts'
+import type {
+  SharePartitionKey,
+  Snapshot,
+  Update,
+} from '../../coordinator-records/share-state/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
-import { NO_HISTORY, Step } from '../runtime/index.ts'
+import { Step } from '../runtime/index.ts'
 import type {
   Coordinator,
   CoordinatorOptions,
@@ -13,8 +20,6 @@ import type {
   TopicsView,
 } from '../runtime/index.ts'
 import { mergeBatches } from './batches.ts'
-import { readStateRecord, shareKeyOf } from './records.ts'
-import type { SharePartitionKey, Snapshot, Update } from './records.ts'
 
 export interface ShareStateConfig {
   readonly updatesPerSnapshot: number

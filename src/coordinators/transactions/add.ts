@@ -3,13 +3,14 @@
  * waits for the commit, so that every later coordinator knows where to send the markers.
  */
 import type { TopicPartition } from '../../base/index.ts'
+import { TV2 } from '../../coordinator-records/transactions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { park } from './completion.ts'
 import { scheduleTimeoutCheck } from './expiry.ts'
 import { without } from './partitions.ts'
 import { checkProducer } from './state.ts'
 import type { Attempt, TransactionStep } from './state.ts'
-import { isPrepared, TV2 } from './transaction.ts'
+import { isPrepared } from './transaction.ts'
 import type { TransactionalProducer } from './transaction.ts'
 
 export interface AddCall extends TransactionalProducer {

@@ -1,16 +1,16 @@
 /** The coordinator on a fake log and clock. The tests play the partition leaders. */
 import { describe, expect, it } from 'vitest'
 import { partitionsOf, present } from '../../base/index.ts'
+import { STATES, transactionRecord } from '../../coordinator-records/transactions/index.ts'
+import type { Producer, Transaction } from '../../coordinator-records/transactions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch } from '../../records/index.ts'
 import { FakeClock, FakeLog, fakeTelemetry, fakeTopics, settle } from '../runtime/fakes.fixture.ts'
 import { checkTransactions } from './invariants.ts'
 import { transactionCoordinator } from './machine.ts'
-import { transactionRecord } from './records.ts'
 import { transactionRequests } from './requests.ts'
 import type { MarkerJob, TransactionCoordinator } from './state.ts'
-import { assertSuccessor, EPOCH_LAST, STATES } from './transaction.ts'
-import type { Producer, Transaction } from './transaction.ts'
+import { assertSuccessor, EPOCH_LAST } from './transaction.ts'
 
 const {
   CONCURRENT_TRANSACTIONS,

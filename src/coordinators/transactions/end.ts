@@ -2,6 +2,8 @@
  * The first phase of the two-phase commit: a Prepare record decides the outcome. `completion.ts`
  * does the rest. Rules: KIP-98, KIP-890; TransactionCoordinator (`endTransaction`).
  */
+import { TV2 } from '../../coordinator-records/transactions/index.ts'
+import type { Transaction } from '../../coordinator-records/transactions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { awaitDecisions, park } from './completion.ts'
 import { checkProducer } from './state.ts'
@@ -13,9 +15,8 @@ import {
   isSameProducer,
   nextProducer,
   outcomeOf,
-  TV2,
 } from './transaction.ts'
-import type { Transaction, TransactionalProducer } from './transaction.ts'
+import type { TransactionalProducer } from './transaction.ts'
 
 export interface EndCall extends TransactionalProducer {
   readonly isCommit: boolean

@@ -1,9 +1,9 @@
 /** Aborts transactions that have timed out, and deletes transactional ids that nobody uses. */
 import { present } from '../../base/index.ts'
+import { transactionTombstone } from '../../coordinator-records/transactions/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import { awaitDecisions } from './completion.ts'
 import { abortAndFence } from './end.ts'
-import { transactionTombstone } from './records.ts'
 import type { TransactionStep } from './state.ts'
 import { isPrepared } from './transaction.ts'
 

@@ -2,6 +2,8 @@
  * InitProducerId gives the producer a new epoch, which fences all earlier producers of its
  * transactional id. Rules: KIP-98, KIP-360; TransactionCoordinator (`handleInitProducerId`).
  */
+import { TV2 } from '../../coordinator-records/transactions/index.ts'
+import type { Producer, Transaction } from '../../coordinator-records/transactions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { awaitDecisions, park } from './completion.ts'
 import { abortAndFence } from './end.ts'
@@ -13,9 +15,8 @@ import {
   isSameProducer,
   nextProducer,
   outcomeOf,
-  TV2,
 } from './transaction.ts'
-import type { Producer, Transaction, TransactionalProducer } from './transaction.ts'
+import type { TransactionalProducer } from './transaction.ts'
 
 /** Producer id and epoch are -1, unless a running producer asks for a new epoch (KIP-360). */
 export interface InitCall extends TransactionalProducer {

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest'
-import { readTransaction, readTransactionalId, transactionRecord } from './records.ts'
-import type { Transaction } from './transaction.ts'
+import {
+  readTransaction,
+  readTransactionalId,
+  transactionRecord,
+} from '../../coordinator-records/transactions/index.ts'
+import type { Transaction } from '../../coordinator-records/transactions/index.ts'
 
 const bytes = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex')
 

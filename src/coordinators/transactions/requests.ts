@@ -6,6 +6,7 @@
  * the same things. They use the newest error codes: handlers translate them for old clients.
  */
 import { partitionName } from '../../base/index.ts'
+import type { Transaction } from '../../coordinator-records/transactions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { hasPartition } from '../runtime/index.ts'
 import { onAdd } from './add.ts'
@@ -15,7 +16,7 @@ import { onInit } from './init.ts'
 import { sameErrorFor } from './partitions.ts'
 import type { PartitionErrors } from './partitions.ts'
 import type { Attempt, Reply, TransactionCoordinator, TransactionStep } from './state.ts'
-import type { Transaction, TransactionalProducer } from './transaction.ts'
+import type { TransactionalProducer } from './transaction.ts'
 
 /** How long a client's request waits for the markers of its previous transaction. */
 const CLIENT_WAIT_MS = 2_000

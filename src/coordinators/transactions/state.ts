@@ -3,6 +3,12 @@
  * partition, and the step in which a request is decided.
  */
 import type { TopicPartition } from '../../base/index.ts'
+import {
+  readTransaction,
+  readTransactionalId,
+  transactionRecord,
+} from '../../coordinator-records/transactions/index.ts'
+import type { Producer, Transaction } from '../../coordinator-records/transactions/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { EndTransactionMarker } from '../../records/index.ts'
@@ -10,9 +16,7 @@ import { Step } from '../runtime/index.ts'
 import type { Coordinator, CoordinatorOptions, LoggedRecord, RequestId } from '../runtime/index.ts'
 import type { TransactionHold } from './hold.ts'
 import type { MarkerReports } from './marker-reports.ts'
-import { readTransaction, readTransactionalId, transactionRecord } from './records.ts'
 import { assertSuccessor, EPOCH_LAST } from './transaction.ts'
-import type { Producer, Transaction } from './transaction.ts'
 
 export interface TransactionConfig {
   /** `transaction.max.timeout.ms` */

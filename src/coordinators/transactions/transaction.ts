@@ -8,46 +8,17 @@
  */
 import { assert, INT16_MAX } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-
-/** The log stores a state as its index in this list. */
-export const STATES = [
-  'Empty',
-  'Ongoing',
-  'PrepareCommit',
-  'PrepareAbort',
-  'CompleteCommit',
-  'CompleteAbort',
-] as const
-export type TransactionState = (typeof STATES)[number]
-
-/** The protocol in which each transaction has its own producer epoch (KIP-890). */
-export const TV2 = 2
+import type {
+  Producer,
+  Transaction,
+  TransactionState,
+} from '../../coordinator-records/transactions/index.ts'
 
 /** The highest epoch that a producer gets. The one above it is reserved for markers. */
 export const EPOCH_LAST = INT16_MAX - 1
 
-export interface Producer {
-  readonly producerId: number
-  readonly producerEpoch: number
-}
-
 export interface TransactionalProducer extends Producer {
   readonly transactionalId: string
-}
-
-export interface Transaction extends Producer {
-  readonly state: TransactionState
-  readonly partitions: readonly TopicPartition[]
-  readonly timeoutMs: number
-  /** When the first partition was added (wall clock); -1 in state Empty. */
-  readonly startMs: number
-  readonly updateMs: number
-  /** The producer id before the epochs ran out, or -1. */
-  readonly previousProducerId: number
-  /** In a Prepare state: the producer id to continue with because the epochs ran out, or -1. */
-  readonly nextProducerId: number
-  /** {@link TV2}, or a lower number for the older protocol. */
-  readonly version: number
 }
 
 /**

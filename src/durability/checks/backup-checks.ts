@@ -4,8 +4,8 @@
  */
 import { formatAgo, isoTime, partitionName } from '../../base/index.ts'
 import type { Broker } from '../../client/admin/index.ts'
-import { isNewFork } from '../../http/index.ts'
-import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
+import { isNewFork } from '../../http-reports/index.ts'
+import type { ArchiverReport, ReportedGap } from '../../http-reports/index.ts'
 import type { Backup } from '../backup.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { BriefReplica } from '../../http/index.ts'
+import type { BriefReplica } from '../../http-reports/index.ts'
 import { exposureOf, sumOf } from '../exposure.ts'
 import { gatherReadings } from './gather-readings.ts'
 

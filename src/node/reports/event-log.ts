@@ -1,4 +1,4 @@
-import type { NodeEvent } from '../../http/index.ts'
+import type { NodeEvent } from '../../http-reports/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 
 /** Number of events kept in memory: so many changes, and so many others. */

@@ -4,10 +4,11 @@
  * it.
  */
 import { retryDelayMs } from '../../base/index.ts'
-import { shareKeyOf, shareStateRequests } from '../../coordinators/share-state/index.ts'
+import { shareKeyOf } from '../../coordinator-records/share-state/index.ts'
+import type { SharePartitionKey } from '../../coordinator-records/share-state/index.ts'
+import { shareStateRequests } from '../../coordinators/share-state/index.ts'
 import type {
   ShareCoordinator,
-  SharePartitionKey,
   ShareStateRpcs,
   StateRequest,
   StateResult,

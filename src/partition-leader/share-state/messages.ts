@@ -1,7 +1,7 @@
 /** Packs calls of the share coordinator into requests. All five APIs have the same shape. */
 import type { Uuid } from '../../base/index.ts'
-import { shareKeyOf } from '../../coordinators/share-state/index.ts'
-import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
+import { shareKeyOf } from '../../coordinator-records/share-state/index.ts'
+import type { SharePartitionKey } from '../../coordinator-records/share-state/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { BatchedApi } from '../peer-calls.ts'
 

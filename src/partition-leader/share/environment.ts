@@ -1,7 +1,7 @@
 /** The dependencies, types and helpers that the classes of a share-partition have in common. */
 import { partitionName, topicsOfQueue } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
-import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
+import type { SharePartitionKey } from '../../coordinator-records/share-state/index.ts'
 import type { LogLimiter } from '../../io/index.ts'
 import type { ReadCache } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'

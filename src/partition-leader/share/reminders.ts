@@ -2,8 +2,8 @@
  * Sends the share coordinator's reminders of pending dead letters to the partitions' leaders: see
  * `coordinators/share-state/reminders.ts`.
  */
-import { shareKeyOf } from '../../coordinators/share-state/index.ts'
-import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
+import { shareKeyOf } from '../../coordinator-records/share-state/index.ts'
+import type { SharePartitionKey } from '../../coordinator-records/share-state/index.ts'
 import { contain } from '../../io/index.ts'
 import {
   LoadSharePartitionsRequest,

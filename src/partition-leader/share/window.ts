@@ -7,7 +7,7 @@
  * and the share coordinator keeps the highest pair. So a write may be repeated or arrive late.
  */
 import { assert, INT32_MAX } from '../../base/index.ts'
-import type { StateBatch } from '../../coordinators/share-state/index.ts'
+import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { ACCEPT, GAP, refusal, REJECT, RELEASE, RENEW } from './acknowledgements.ts'
 import type { Acknowledgement, Refusal } from './acknowledgements.ts'

@@ -1,7 +1,8 @@
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
+import { TV2 } from '../../coordinator-records/transactions/index.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/index.ts'
-import { EPOCH_LAST, TV2 } from '../../coordinators/transactions/index.ts'
+import { EPOCH_LAST } from '../../coordinators/transactions/index.ts'
 import type { Marker, PartitionErrors } from '../../coordinators/transactions/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -9,7 +10,7 @@ import { buildEndTransactionMarker, readBatchHeader } from '../../records/index.
 import { PendingAcks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { findWritableLeader } from '../lookup.ts'
-import type { PartitionOrError, LeadingNode } from '../lookup.ts'
+import type { LeadingNode, PartitionOrError } from '../lookup.ts'
 import { hasOpenTransaction } from './verifier.ts'
 import type { TransactionVerifier } from './verifier.ts'
 

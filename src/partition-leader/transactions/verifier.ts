@@ -4,11 +4,11 @@
  * marker, and the transaction would hang (KIP-890).
  */
 import { indexesByTopic, partitionName } from '../../base/index.ts'
+import type { Producer } from '../../coordinator-records/transactions/index.ts'
 import { isSameProducer, transactionRequests } from '../../coordinators/transactions/index.ts'
 import type {
   AddCall,
   PartitionErrors,
-  Producer,
   TransactionalProducer,
   TransactionCoordinator,
 } from '../../coordinators/transactions/index.ts'

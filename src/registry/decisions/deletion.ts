@@ -3,7 +3,7 @@
  * resolves. Only such a version can be deleted permanently. Pure.
  */
 import { counted } from '../../base/index.ts'
-import type { DraftRecord } from '../../coordinators/runtime/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { Refusal } from '../errors.ts'
 import { keyOf, recordOf, versionRecord } from '../store/records.ts'
 import type { Version } from '../store/records.ts'

@@ -12,7 +12,7 @@
  *   ids: see `store/reserved-ids.ts`.
  */
 import { INT32_MAX } from '../../base/index.ts'
-import type { DraftRecord } from '../../coordinators/runtime/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { Refusal } from '../errors.ts'
 import { markRecord } from '../store/records.ts'
 import type { Basis } from '../store/store-driver.ts'

@@ -1,6 +1,6 @@
 /** The records of `_schemas`, in the format of Confluent's registry. Keys and values are JSON. Pure. */
 import * as v from 'valibot'
-import type { DraftRecord } from '../../coordinators/runtime/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { Refusal } from '../errors.ts'
 import { RECORD_BYTES_MAX } from '../limits.ts'
 import { metadataShape } from './metadata.ts'

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { DraftRecord } from '../../coordinators/runtime/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { deleteSubject, deleteVersion, setMode } from '../decisions/deletion.ts'
 import { markOf, newId } from '../decisions/ids.ts'
 import { deleteConfig, deleteMode, setConfig } from '../decisions/settings.ts'

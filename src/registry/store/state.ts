@@ -6,7 +6,7 @@
  */
 import { ValiError } from 'valibot'
 import { countWhile, NO_ITEMS } from '../../base/index.ts'
-import type { DraftRecord } from '../../coordinators/runtime/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { ID_MARK_KEY, keyText, readKey, readValue, valueShapes } from './records.ts'
 import type { Config, IdMark, Key, Version } from './records.ts'
 import { isSameSchema, withGuid } from './schema.ts'

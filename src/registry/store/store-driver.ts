@@ -10,8 +10,8 @@
  * The state holds only committed records. Nothing runs between requests.
  */
 import { assert, retryDelayMs } from '../../base/index.ts'
-import type { DraftRecord } from '../../coordinators/runtime/index.ts'
-import { TimeSlice, LogLimiter, sleep, within } from '../../io/index.ts'
+import type { DraftRecord } from '../../coordinator-records/index.ts'
+import { LogLimiter, sleep, TimeSlice, within } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { mayBeRestored, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes, errorName } from '../../protocol/index.ts'

@@ -1,11 +1,8 @@
 /** The APIs with which other brokers call the share coordinator (KIP-932). */
 import type { Uuid } from '../../base/index.ts'
+import type { SharePartitionKey } from '../../coordinator-records/share-state/index.ts'
 import { shareStateRequests } from '../../coordinators/share-state/index.ts'
-import type {
-  SharePartitionKey,
-  StateRequest,
-  StateResult,
-} from '../../coordinators/share-state/index.ts'
+import type { StateRequest, StateResult } from '../../coordinators/share-state/index.ts'
 import { Yielder } from '../../io/index.ts'
 import {
   DeleteShareGroupStateApi,
@@ -14,9 +11,9 @@ import {
   ReadShareGroupStateSummaryApi,
   WriteShareGroupStateApi,
 } from '../../protocol/index.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
-import { requireClusterAcl } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
 export const shareStateHandlers: readonly Handler[] = [

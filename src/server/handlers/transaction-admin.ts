@@ -1,13 +1,14 @@
 /** The APIs with which administrators inspect transactions. */
 import { compileRe2, indexesByTopic } from '../../base/index.ts'
 import type { Re2Pattern } from '../../base/index.ts'
-import { STATES, transactionRequests } from '../../coordinators/transactions/index.ts'
+import { STATES } from '../../coordinator-records/transactions/index.ts'
+import { transactionRequests } from '../../coordinators/transactions/index.ts'
 import { Yielder } from '../../io/index.ts'
 import { DescribeTransactionsApi, errorCodes, ListTransactionsApi } from '../../protocol/index.ts'
-import { estimateAllTransactions } from '../response-sizes.ts'
+import { serveAuthorizedItems } from '../authorization.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { serveAuthorizedItems } from '../authorization.ts'
+import { estimateAllTransactions } from '../response-sizes.ts'
 
 /**
  * The valid state filters: the stored states, and two that Apache Kafka defines but never stores.

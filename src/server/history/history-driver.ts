@@ -4,7 +4,7 @@
  * those of all nodes match. A slot is the sequence number of a sampling interval, counted from the
  * Unix epoch.
  */
-import type { MetricsHistory } from '../../http/index.ts'
+import type { MetricsHistory } from '../../http-reports/index.ts'
 import { TimeSlice } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { Broker } from '../services.ts'

@@ -17,14 +17,14 @@ import type {
   TopicFilter,
   TrafficMetric,
   TrafficReport,
-} from '../../http/index.ts'
+} from '../../http-reports/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { leaderOffsets } from '../metrics/exporter/leader-offsets.ts'
 import { committedPositions } from '../metrics/exporter/positions.ts'
 import type { Broker } from '../services.ts'
 import { OffsetHistory } from './offset-history.ts'
 import type { SampleLabel } from './offset-history.ts'
-import { SLOTS_PER_HOUR, SAMPLE_INTERVAL_MS, runLengthEncode } from './slots.ts'
+import { runLengthEncode, SAMPLE_INTERVAL_MS, SLOTS_PER_HOUR } from './slots.ts'
 import { TRAFFIC_METRICS, TrafficHistory } from './traffic-history.ts'
 import type { TrafficCounts } from './traffic-history.ts'
 

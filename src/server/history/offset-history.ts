@@ -5,7 +5,7 @@
  * An offset that does not change is stored as a single number. A ring buffer is allocated at its
  * first change, and freed an hour after its last change.
  */
-import type { SampledValue } from '../../http/index.ts'
+import type { SampledValue } from '../../http-reports/index.ts'
 import { RING_SLOTS } from './slots.ts'
 
 /**

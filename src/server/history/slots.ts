@@ -2,7 +2,7 @@
  * The time axis of the one-hour history behind the web console's charts. A slot is the sequence
  * number of a sampling interval: the wall-clock time divided by {@link SAMPLE_INTERVAL_MS}.
  */
-import type { RunLengthSeries } from '../../http/index.ts'
+import type { RunLengthSeries } from '../../http-reports/index.ts'
 
 export const SAMPLE_INTERVAL_MS = 15_000
 export const SLOTS_PER_HOUR = 240

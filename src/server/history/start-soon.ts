@@ -2,7 +2,7 @@
  * Starts the sampling of traffic and offsets for the web console's charts. Its module is imported
  * shortly after the broker's startup, so that it does not slow the startup down.
  */
-import type { MetricsHistory } from '../../http/index.ts'
+import type { MetricsHistory } from '../../http-reports/index.ts'
 import type { Broker } from '../services.ts'
 import type { RunningMetricsHistory } from './history-driver.ts'
 

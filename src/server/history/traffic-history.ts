@@ -2,7 +2,7 @@
  * One hour of record and byte counts, for the whole node and per topic, in ring buffers. Does no
  * I/O. A slot is the sequence number of a sampling interval. A topic without traffic has no entry.
  */
-import type { SampledValue, TrafficMetric } from '../../http/index.ts'
+import type { SampledValue, TrafficMetric } from '../../http-reports/index.ts'
 import { RING_SLOTS } from './slots.ts'
 
 export type TrafficCounts = Readonly<Record<TrafficMetric, number>>

@@ -5,6 +5,7 @@
  *
  * Only responses with an error are inspected, so a successful write has no overhead.
  */
+import type { RefusedWrite } from '../../http-reports/index.ts'
 import { LogLimiter } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import {
@@ -15,7 +16,6 @@ import {
   ProduceApi,
 } from '../../protocol/index.ts'
 import type { Api } from '../../protocol/index.ts'
-import type { RefusedWrite } from '../../http/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { NodeServices } from '../services.ts'
 import { writeErrorsOf } from './write-errors.ts'

@@ -1,11 +1,10 @@
 /** The assignors, the hash and the serdes of the newest Apache Kafka, in one Java machine that ends with the test file. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-
+import type { DraftRecord } from '../../../src/coordinator-records/index.ts'
 import { assignmentOf } from '../../../src/coordinators/groups/assignment/assignment.ts'
 import type { Assignment } from '../../../src/coordinators/groups/assignment/assignment.ts'
 import type { RandomGroup } from '../../../src/coordinators/groups/assignment/cases.fixture.ts'
-import type { DraftRecord } from '../../../src/coordinators/runtime/index.ts'
 import { encodeRecord, METADATA_VERSION_LATEST } from '../../../src/metadata/index.ts'
 import type { MetadataRecord } from '../../../src/metadata/index.ts'
 import { kafkaJars, startJavaTool } from '../../harness/apache.ts'

@@ -1,6 +1,6 @@
 /** What the checks of consumer groups, share groups and streams groups have in common. */
-import type { DraftRecord } from '../../../src/coordinators/runtime/index.ts'
 import { checkError } from '../../../src/client/index.ts'
+import type { DraftRecord } from '../../../src/coordinator-records/index.ts'
 import { FetchRequest, FetchResponse } from '../../../src/protocol/index.ts'
 import { offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
 import type { Settings } from '../../harness/broker.ts'

@@ -6,7 +6,6 @@
  * @module-tag long
  */
 import { test } from 'vitest'
-
 import { present, ZERO_UUID } from '../../../src/base/index.ts'
 import {
   groupMetadataRecord,
@@ -14,7 +13,7 @@ import {
   offsetCommitRecord,
   offsetTombstone,
   readKey,
-} from '../../../src/coordinators/groups/records.ts'
+} from '../../../src/coordinator-records/index.ts'
 import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
 import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import { errorCodes } from '../../../src/protocol/index.ts'
@@ -22,8 +21,8 @@ import { expect, expectEqual } from '../../clients/records.ts'
 import { testsApache, type Broker } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { Tools } from '../tools/tools.ts'
 import { sharedDirectory } from '../newest/shared-directory.ts'
+import type { Tools } from '../tools/tools.ts'
 import { logOf, QUICK_GROUPS, withDeadLetters } from './common.ts'
 import { Queue } from './queue.ts'
 import { GroupRequests, OFFSETS_PARTITIONS, TOPIC } from './requests.ts'

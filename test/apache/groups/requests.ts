@@ -3,8 +3,8 @@
  * here stays in the group's records without a process that must be kept alive.
  */
 import { randomUUID } from 'node:crypto'
+import type { DraftRecord } from '../../../src/coordinator-records/index.ts'
 import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
-import type { DraftRecord } from '../../../src/coordinators/runtime/index.ts'
 import { nodeIo } from '../../../src/io/index.ts'
 import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'

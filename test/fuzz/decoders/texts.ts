@@ -1,22 +1,22 @@
 /** What people write: server.properties, lines of JSON, plans of reassignments. And the records that the group coordinator keeps. */
+import { ZERO_UUID } from '../../../src/base/index.ts'
 import { InputError } from '../../../src/base/text-files/index.ts'
+import { parsePlan, planAsJson } from '../../../src/cli/reassign/plan-file.ts'
 import { parseJson, recordFromJson } from '../../../src/cli/text/json-lines.ts'
-import { planAsJson, parsePlan } from '../../../src/cli/reassign/plan-file.ts'
-import { readForeignKey } from '../../../src/coordinators/groups/foreign/records.ts'
 import {
   groupMetadataRecord,
   offsetCommitRecord,
   readGroupMetadata,
   readKey,
   readOffsetCommit,
-} from '../../../src/coordinators/groups/records.ts'
+} from '../../../src/coordinator-records/index.ts'
+import { readForeignKey } from '../../../src/coordinators/groups/foreign/records.ts'
 import { readNodeConfig } from '../../../src/node/config/node-config.ts'
 import {
   ConfigError,
   fromFile,
   mergeProperties,
 } from '../../../src/node/config/server-properties.ts'
-import { ZERO_UUID } from '../../../src/base/index.ts'
 import { WireError } from '../../../src/wire/index.ts'
 import { must, REFUSED, refusing, same } from './target.ts'
 import type { Target } from './target.ts'

@@ -187,7 +187,9 @@ function renderRoute(route: Route, sources: readonly Source[]): string {
 
 export function render(): string {
   const sources = productSources().filter(({ path }) =>
-    /^src\/(base\/stalls|http\/|security\/risks\/|io\/(log-levels|telemetry)\.ts)/.test(path),
+    /^src\/(base\/stalls|http(-reports)?\/|security\/risks\/|io\/(log-levels|telemetry)\.ts)/.test(
+      path,
+    ),
   )
   const sections = ROUTES.filter(({ path }) => !isConsolePath(path)).map((route) =>
     renderRoute(route, sources),

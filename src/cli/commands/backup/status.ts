@@ -6,7 +6,7 @@ import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
 import { listBrokers } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { allDisksLost, checkBackup, gatherBackup, restorableOf } from '../../../durability/index.ts'
-import type { ArchiverReport } from '../../../http/index.ts'
+import type { ArchiverReport } from '../../../http-reports/index.ts'
 import {
   durationArgument,
   examples,

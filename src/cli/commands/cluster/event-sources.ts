@@ -4,7 +4,7 @@ import { findHttpNodes, getJson, namesCluster } from '../../../client/http/index
 import type { HttpAddress } from '../../../client/http/index.ts'
 import { KafkaError, parseBootstrap, UnreachableError } from '../../../client/index.ts'
 import type { Address, ClusterClient } from '../../../client/index.ts'
-import type { NodeReport } from '../../../http/index.ts'
+import type { NodeReport } from '../../../http-reports/index.ts'
 import { isLoopback } from '../../../io/index.ts'
 
 export interface EventSources {

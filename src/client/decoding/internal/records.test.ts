@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { groupMetadataRecord, offsetTombstone } from '../../../coordinators/groups/records.ts'
+import { groupMetadataRecord, offsetTombstone } from '../../../coordinator-records/index.ts'
 import { fromHex } from '../bytes.ts'
 import { internalDecoder } from './records.ts'
 

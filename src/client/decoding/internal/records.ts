@@ -1,8 +1,11 @@
 /** Decodes `__consumer_offsets`, `__transaction_state` and `__share_group_state` with the coordinators' own readers. Pure. */
-import { readGroupMetadata, readKey, readOffsetCommit } from '../../../coordinators/groups/index.ts'
-import { inspectGroupRecord } from '../../../coordinators/groups/inspect/index.ts'
-import { readStateRecord } from '../../../coordinators/share-state/index.ts'
-import { readTransaction, readTransactionalId } from '../../../coordinators/transactions/index.ts'
+import { readGroupMetadata, readKey, readOffsetCommit } from '../../../coordinator-records/index.ts'
+import { inspectGroupRecord } from '../../../coordinator-records/inspect/index.ts'
+import { readStateRecord } from '../../../coordinator-records/share-state/index.ts'
+import {
+  readTransaction,
+  readTransactionalId,
+} from '../../../coordinator-records/transactions/index.ts'
 import { coordinatorTopics } from '../../../metadata/index.ts'
 import {
   ConsumerProtocolAssignment,

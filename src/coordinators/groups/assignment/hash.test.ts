@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
 import { Prng } from '../../../base/index.ts'
+import { hash64 } from '../../../coordinator-records/index.ts'
 import { applyRecords, emptyImage } from '../../../metadata/index.ts'
 import type { MetadataImage } from '../../../metadata/index.ts'
 import { field, message, Reader } from '../../../wire/index.ts'
 import { randomLog } from './clusters.fixture.ts'
-import { groupHash, hash64 } from './hash.ts'
+import { groupHash } from './hash.ts'
 
 /** By seed, as the classes of Apache Kafka 4.4.0 compute them. */
 const HASHES = [

@@ -5,22 +5,7 @@
  */
 import { uuidToBytes } from '../../../base/index.ts'
 import type { ClusterImage, MetadataImage, TopicImage } from '../../../metadata/index.ts'
-import type { Type } from '../../../wire/index.ts'
 import { xxh3 } from './xxh3.ts'
-
-/** The hash in a record. The usual `int64` is a number, and would lose the low bits. */
-export const hash64: Type<bigint> = {
-  kind: 'int64',
-  initial: 0n,
-  codec: () => ({
-    sizeMin: 8,
-    read: (reader) => reader.bytes(8).readBigInt64BE(),
-    write(writer, hash: bigint) {
-      writer.int32(Number(hash >> 32n))
-      writer.uint32(Number(BigInt.asUintN(32, hash)))
-    },
-  }),
-}
 
 /** Each topic's hash, with the racks that it was computed for. Images never change. */
 const known = new WeakMap<TopicImage, { readonly racks: string; readonly hash: bigint }>()

@@ -3,13 +3,13 @@
  * (`classicGroupJoin...`), KIP-394 (member ids), KIP-345 (static members), KIP-389
  * (group.max.size).
  */
+import { emptyGroupRecord } from '../../../coordinator-records/index.ts'
 import type { Entropy } from '../../../io/index.ts'
 import { errorCodes, JoinGroupApi } from '../../../protocol/index.ts'
 import { cutString, STRING_BYTES_MAX } from '../../../wire/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
-import { emptyGroupRecord } from '../records.ts'
 import { forgetRefusedMember, noteRefusedMember } from '../refused-members.ts'
 import { checkGroupId, routed } from '../request.ts'
 import { isLeader, newGroup, NO_BYTES, supportsProtocols } from './group.ts'

@@ -5,9 +5,9 @@
  * Rules: org.apache.kafka.coordinator.group.classic.ClassicGroup (`validateOffsetCommit`,
  * `offsetExpirationCondition`), KIP-211, KIP-447.
  */
+import { groupTombstone, readGroupMetadata } from '../../../coordinator-records/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Commit, DescribedGroup, GroupKind, GroupStep, GroupView } from '../kind.ts'
-import { groupTombstone, readGroupMetadata } from '../records.ts'
 import { describeRefusedMember } from '../refused-members.ts'
 import { afterPositionCheck } from '../request.ts'
 import { metadataOf, NO_BYTES, usesConsumerProtocol } from './group.ts'

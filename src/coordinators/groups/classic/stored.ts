@@ -1,10 +1,15 @@
 /** The classic groups of one partition, and how they are written to the log and read from it. */
 import { assert } from '../../../base/index.ts'
-import type { DraftRecord, LoggedRecord } from '../../runtime/index.ts'
-import { readGroupKey } from '../epochs/records.ts'
+import {
+  groupMetadataRecord,
+  readGroupKey,
+  readGroupMetadata,
+  readKey,
+} from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
+import type { LoggedRecord } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { ClassicHost, GroupStep } from '../kind.ts'
-import { groupMetadataRecord, readGroupMetadata, readKey } from '../records.ts'
 import { computeSubscribedTopics, metadataOf, newGroup, NO_BYTES } from './group.ts'
 import type { Group } from './group.ts'
 import { addMember } from './members.ts'

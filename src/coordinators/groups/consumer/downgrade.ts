@@ -2,10 +2,10 @@
  * A consumer group in which only classic members are left becomes a classic group. Rules:
  * org.apache.kafka.coordinator.group.GroupMetadataManager (`convertToClassicGroup`).
  */
+import { groupMetadataRecord } from '../../../coordinator-records/index.ts'
 import { cancelTimers } from '../epochs/timeouts.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
-import { groupMetadataRecord } from '../records.ts'
 import { assignmentBytes, PROTOCOL_TYPE } from './consumer-protocol.ts'
 import type { ConsumerGroup } from './group.ts'
 import { migrationPolicy } from './policy.ts'

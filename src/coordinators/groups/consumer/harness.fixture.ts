@@ -1,26 +1,26 @@
 /** The group machine with real metadata, and the requests of members of both protocols. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { assert, present } from '../../../base/index.ts'
+import { readSubjectKey } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
   readConsumerProtocol,
   writeConsumerProtocol,
 } from '../../../protocol/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import { Cluster } from '../cluster.fixture.ts'
 import { groupConfig } from '../config.ts'
-import { readSubjectKey } from '../epochs/records.ts'
 import type { CallContext } from '../kind.ts'
 import { CONTEXT, CoreHarness } from '../machine.fixture.ts'
 import type { JoinOptions } from '../machine.fixture.ts'
-import { checkForm } from './validation.ts'
-import type { Heartbeat } from './validation.ts'
 import { describeConsumerGroup } from './describe.ts'
 import { onHeartbeat } from './heartbeat.ts'
 import type { HeartbeatAnswer } from './heartbeat.ts'
 import { ConsumerGroups } from './stored.ts'
+import { checkForm } from './validation.ts'
+import type { Heartbeat } from './validation.ts'
 
 /** Partitions as sorted words: `t0 t1 u0`. Topic names must not end with a digit. */
 export type Words = string

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
+import { keyOf } from '../../../coordinator-records/index.ts'
 import { metadataRecord } from '../../../metadata/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { keyOf } from '../epochs/records.ts'
-import type { Heartbeat } from './validation.ts'
 import { Cluster } from '../cluster.fixture.ts'
 import { Harness } from './harness.fixture.ts'
+import type { Heartbeat } from './validation.ts'
 
 /** a has t0 t1 and b has t2 t3, both at epoch 3. */
 function pair(a: Partial<Heartbeat> = {}, cluster = new Cluster()): Harness {

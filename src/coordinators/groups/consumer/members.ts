@@ -5,6 +5,7 @@
  * `maybeReconcile`, `consumerGroupFenceMembers`).
  */
 import { assert } from '../../../base/index.ts'
+import { recordTypes } from '../../../coordinator-records/consumer-groups/index.ts'
 import { difference } from '../assignment/assignment.ts'
 import { count } from '../epochs/target.ts'
 import { cancelTimers, removeAfter } from '../epochs/timeouts.ts'
@@ -19,7 +20,6 @@ import {
   memberTombstones,
   NO_PROFILE,
   profileRecord,
-  recordTypes,
   targetRecord,
   tombstone,
   UNREVOKED,

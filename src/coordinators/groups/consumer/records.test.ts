@@ -1,10 +1,9 @@
 /** Apache Kafka 4.4.0's GroupCoordinatorRecordSerde reads these bytes as the same values, and writes them so. */
 import { expect, test } from 'vitest'
-import { TargetValue } from '../epochs/records.ts'
-import { readValue } from '../records.ts'
+import { readValue, TargetValue } from '../../../coordinator-records/index.ts'
 import {
-  groupEpochRecord,
   currentAssignmentRecord,
+  groupEpochRecord,
   NO_PROFILE,
   profileRecord,
   readProfile,

@@ -1,40 +1,19 @@
 /**
- * The records of a consumer group, byte for byte as Apache Kafka 4.4 writes them
- * (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the schemas in
- * kafka-group-coordinator).
+ * Converts the state of a consumer group to records and back, as Apache Kafka's coordinator does.
+ * `coordinator-records/consumer-groups/` has the schemas of those records.
  */
 import type { Uuid } from '../../../base/index.ts'
 import {
-  array,
-  bytes,
-  field,
-  int32,
-  int64,
-  int8,
-  message,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../../../wire/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
+  CurrentAssignmentValue,
+  GroupEpochValue,
+  ProfileValue,
+  recordTypes,
+} from '../../../coordinator-records/consumer-groups/index.ts'
+import { keyOf, readValue, TargetValue, valueOf } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import { assignmentOf, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
-import { hash64 } from '../assignment/hash.ts'
-import { keyOf, TargetEpochValue, TargetValue, valueOf } from '../epochs/records.ts'
-import type { ClassicProtocol, RecordLayout } from '../kind.ts'
-import { readValue } from '../records.ts'
-
-export const recordTypes = {
-  groupEpoch: 3,
-  /** Written until Kafka 4.0. Only its tombstone is left. */
-  topics: 4,
-  profile: 5,
-  targetEpoch: 6,
-  target: 7,
-  current: 8,
-  regex: 16,
-} as const
+import type { ClassicProtocol } from '../kind.ts'
 
 /** What a member has said about itself. */
 export interface Profile {
@@ -94,56 +73,6 @@ export const NO_CURRENT_ASSIGNMENT: CurrentAssignment = {
   revoking: NO_PARTITIONS,
   since: new Map(),
 }
-
-const flexible = { versions: [0, 0], flexibleSince: 0 } as const
-
-export const GroupEpochValue = message(
-  { name: 'ConsumerGroupMetadataValue', ...flexible },
-  { epoch: int32, hash: field(hash64, { tag: 0 }) },
-)
-
-const ProfileValue = message(
-  { name: 'ConsumerGroupMemberMetadataValue', ...flexible },
-  {
-    instanceId: nullable(string),
-    rackId: nullable(string),
-    clientId: string,
-    clientHost: string,
-    topicNames: array(string),
-    regex: nullable(string),
-    rebalanceTimeoutMs: int32,
-    assignor: nullable(string),
-    classic: field(
-      nullable(
-        struct({ sessionTimeoutMs: int32, protocols: array({ name: string, metadata: bytes }) }),
-      ),
-      // Apache Kafka writes a null out. Without the tag it takes the member for a classic one.
-      { tag: 0, default: { sessionTimeoutMs: 0, protocols: [] } },
-    ),
-  },
-)
-
-const heldTopic = {
-  topicId: uuid,
-  partitions: array(int32),
-  epochs: field(nullable(array(int32)), { tag: 0, default: [] }),
-}
-
-const CurrentAssignmentValue = message(
-  { name: 'ConsumerGroupCurrentMemberAssignmentValue', ...flexible },
-  {
-    epoch: int32,
-    previousEpoch: int32,
-    state: int8,
-    assigned: array(heldTopic),
-    revoking: array(heldTopic),
-  },
-)
-
-export const RegexValue = message(
-  { name: 'ConsumerGroupRegularExpressionValue', ...flexible },
-  { topics: array(string), metadataOffset: int64, timestampMs: int64 },
-)
 
 export function groupEpochRecord(groupId: string, epoch: number, hash: bigint): DraftRecord {
   const value = valueOf(GroupEpochValue, { epoch, hash })
@@ -241,12 +170,3 @@ export function groupTombstones(
     tombstone(recordTypes.groupEpoch, groupId),
   ]
 }
-
-export const layouts = new Map<number, RecordLayout>([
-  [recordTypes.groupEpoch, ['consumerGroupEpoch', GroupEpochValue]],
-  [recordTypes.profile, ['consumerMember', ProfileValue, 'member']],
-  [recordTypes.targetEpoch, ['consumerTargetEpoch', TargetEpochValue]],
-  [recordTypes.target, ['consumerTarget', TargetValue, 'member']],
-  [recordTypes.current, ['consumerAssignment', CurrentAssignmentValue, 'member']],
-  [recordTypes.regex, ['consumerRegex', RegexValue, 'regex']],
-])

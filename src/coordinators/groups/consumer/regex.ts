@@ -6,12 +6,12 @@
  * Rules: org.apache.kafka.coordinator.group.modern.consumer.TopicRegexResolver.
  */
 import { compileRe2 } from '../../../base/index.ts'
+import { recordTypes, RegexValue } from '../../../coordinator-records/consumer-groups/index.ts'
+import { keyOf, valueOf } from '../../../coordinator-records/index.ts'
 import type { TopicsImage } from '../../../metadata/index.ts'
-import { keyOf, valueOf } from '../epochs/records.ts'
+import { excessOf } from '../epochs/heartbeat.ts'
 import type { CallContext, GroupStep } from '../kind.ts'
 import type { ConsumerGroup, Search } from './group.ts'
-import { excessOf } from '../epochs/heartbeat.ts'
-import { recordTypes, RegexValue } from './records.ts'
 import { consumerGroup } from './stored.ts'
 import { raiseGroupEpoch } from './target.ts'
 

@@ -1,22 +1,19 @@
 /** The consumer groups of one `__consumer_offsets` partition, and how each record changes them. */
 import { present } from '../../../base/index.ts'
+import {
+  GroupEpochValue,
+  recordTypes,
+  RegexValue,
+} from '../../../coordinator-records/consumer-groups/index.ts'
+import { readSubjectKey, readValue } from '../../../coordinator-records/index.ts'
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
-import { readSubjectKey } from '../epochs/records.ts'
 import { StoredGroups } from '../epochs/stored.ts'
 import type { RecordRules } from '../epochs/stored.ts'
 import { readTarget } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
-import { readValue } from '../records.ts'
 import { ConsumerGroup } from './group.ts'
 import type { Member } from './group.ts'
-import {
-  GroupEpochValue,
-  NO_CURRENT_ASSIGNMENT,
-  readCurrentAssignment,
-  readProfile,
-  recordTypes,
-  RegexValue,
-} from './records.ts'
+import { NO_CURRENT_ASSIGNMENT, readCurrentAssignment, readProfile } from './records.ts'
 
 const RULES: RecordRules<ConsumerGroup, Member> = {
   types: recordTypes,

@@ -6,6 +6,7 @@
  * `maybeUpdateTargetAssignment`).
  */
 import { present } from '../../../base/index.ts'
+import { recordTypes } from '../../../coordinator-records/consumer-groups/index.ts'
 import { consumerAssignorOf } from '../../../metadata/index.ts'
 import type { Action } from '../../runtime/index.ts'
 import type { Assignment, Assignor, Subscriber } from '../assignment/assignment.ts'
@@ -15,7 +16,7 @@ import type { GroupConfig } from '../config.ts'
 import { appendTarget, targetDueInMs } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import type { ConsumerGroup } from './group.ts'
-import { groupEpochRecord, recordTypes, targetRecord, tombstone } from './records.ts'
+import { groupEpochRecord, targetRecord, tombstone } from './records.ts'
 import { consumerGroup } from './stored.ts'
 
 /** The assignors that a member of a consumer group can ask for, by name. */

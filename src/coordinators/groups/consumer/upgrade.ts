@@ -6,20 +6,20 @@
  * ConsumerGroup (`fromClassicGroup`).
  */
 import { partitionKey } from '../../../base/index.ts'
+import { recordTypes } from '../../../coordinator-records/consumer-groups/index.ts'
+import { keyOf, TargetEpochValue, valueOf } from '../../../coordinator-records/index.ts'
 import { ConsumerProtocolAssignment, readConsumerProtocol } from '../../../protocol/index.ts'
 import { filtered, NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
-import { keyOf, TargetEpochValue, valueOf } from '../epochs/records.ts'
 import type { ClassicGroupView, ClassicMember, GroupStep } from '../kind.ts'
 import { byTopicId, PROTOCOL_TYPE, subscriptionOf, unknownTopics } from './consumer-protocol.ts'
 import { sortedNames, startSession } from './members.ts'
 import { migrationPolicy } from './policy.ts'
 import {
-  groupEpochRecord,
   currentAssignmentRecord,
+  groupEpochRecord,
   NO_CURRENT_ASSIGNMENT,
   profileRecord,
-  recordTypes,
   STABLE,
   targetRecord,
   UNREVOKED,

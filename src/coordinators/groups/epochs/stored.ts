@@ -5,9 +5,8 @@
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`replay`).
  */
+import { readGroupKey, readKey, readSubjectKey } from '../../../coordinator-records/index.ts'
 import type { LoggedRecord } from '../../runtime/index.ts'
-import { readKey } from '../records.ts'
-import { readGroupKey, readSubjectKey } from './records.ts'
 import { applyTargetEpoch } from './target.ts'
 import type { Epochs } from './target.ts'
 

@@ -7,13 +7,18 @@
  * KIP-1263.
  */
 import { assert } from '../../../base/index.ts'
+import {
+  keyOf,
+  readValue,
+  TargetEpochValue,
+  TargetValue,
+  valueOf,
+} from '../../../coordinator-records/index.ts'
 import type { MetadataImage } from '../../../metadata/index.ts'
 import { assignmentOf, isSame, topicsOf } from '../assignment/assignment.ts'
 import type { Assignment, Subscriber } from '../assignment/assignment.ts'
 import { groupHash } from '../assignment/hash.ts'
 import type { GroupStep } from '../kind.ts'
-import { readValue } from '../records.ts'
-import { keyOf, TargetEpochValue, TargetValue, valueOf } from './records.ts'
 
 export interface Epochs {
   /** Counts the reasons to assign anew. */

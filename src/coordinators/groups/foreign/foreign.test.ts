@@ -1,10 +1,10 @@
 /** The order of these records is judged by Apache Kafka itself in `test/apache/groups/directory.e2e.ts`. */
 import { describe, expect, test } from 'vitest'
+import { groupTombstone } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { Reader, Writer } from '../../../wire/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
 import { CoreHarness, defaultGroupConfig } from '../machine.fixture.ts'
-import { groupTombstone } from '../records.ts'
 import { ForeignGroups } from './stored.ts'
 
 const { offsetsRetentionMs, offsetsRetentionCheckIntervalMs } = defaultGroupConfig

@@ -4,9 +4,14 @@
  * After compaction, Apache Kafka would treat the leftovers as part of the next group with the same
  * id, and fail to load the partition.
  */
+import {
+  emptyGroupRecord,
+  groupKey,
+  groupTombstone,
+  offsetCommitRecord,
+} from '../../../coordinator-records/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
-import { emptyGroupRecord, groupKey, groupTombstone, offsetCommitRecord } from '../records.ts'
 import { tombstonesOf } from './records.ts'
 import type { Protocol } from './records.ts'
 import {

@@ -5,9 +5,9 @@
  * Key: int16 type, the group id, and for some types a second string. The types are those of Apache
  * Kafka 4.4 (the schemas in kafka-group-coordinator).
  */
+import { encodePrefixed } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import { field, message, Reader, string } from '../../../wire/index.ts'
-import { encodePrefixed } from '../../runtime/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
 
 /** As ListGroups names them. */
 export type Protocol = 'consumer' | 'share' | 'streams'

@@ -2,9 +2,9 @@
  * Tracks which records of consumer, share and streams groups ("foreign" groups) the log holds, and
  * writes the tombstones that delete those records.
  */
+import { readKey } from '../../../coordinator-records/index.ts'
 import type { LoggedRecord } from '../../runtime/index.ts'
 import type { GroupsState, GroupStep } from '../kind.ts'
-import { readKey } from '../records.ts'
 import { readForeignKey, tombstonesOf } from './records.ts'
 import type { ForeignKey, Protocol } from './records.ts'
 

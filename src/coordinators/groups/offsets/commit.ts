@@ -3,6 +3,7 @@
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
 import { INT64_MAX, partitionKey } from '../../../base/index.ts'
+import { offsetCommitRecord } from '../../../coordinator-records/index.ts'
 import { Yielder } from '../../../io/index.ts'
 import { errorCodes, OffsetCommitApi } from '../../../protocol/index.ts'
 import type { OffsetCommitRequest, TxnOffsetCommitRequest } from '../../../protocol/index.ts'
@@ -11,7 +12,6 @@ import { hasPartition } from '../../runtime/index.ts'
 import type { RecordsProducer, RequestId, TopicsView } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { CallContext, GroupCoordinator, GroupStep } from '../kind.ts'
-import { offsetCommitRecord } from '../records.ts'
 import { routed } from '../request.ts'
 import { historyEpochOf, validateEpoch } from './history.ts'
 import type { ValidatedEpoch } from './history.ts'

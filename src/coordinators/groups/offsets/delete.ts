@@ -3,12 +3,12 @@
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
 import { ZERO_UUID } from '../../../base/index.ts'
+import { offsetCommitRecord, offsetTombstone } from '../../../coordinator-records/index.ts'
 import { errorCodes, OffsetDeleteApi } from '../../../protocol/index.ts'
 import { hasPartition } from '../../runtime/index.ts'
 import type { KnownTopic } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
-import { offsetCommitRecord, offsetTombstone } from '../records.ts'
 import { routed } from '../request.ts'
 import { isOffsetOf } from './stored.ts'
 

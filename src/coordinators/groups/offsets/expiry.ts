@@ -5,9 +5,9 @@
  * Rules: KIP-211; org.apache.kafka.coordinator.group.GroupCoordinatorShard
  * (`cleanupGroupMetadata`).
  */
+import { offsetTombstone } from '../../../coordinator-records/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep, GroupView } from '../kind.ts'
-import { offsetTombstone } from '../records.ts'
 import type { StoredOffset } from './stored.ts'
 
 /** Schedules the next check for expired offsets. */

@@ -8,7 +8,8 @@
  */
 import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
-import { NO_HISTORY, waitForLeader } from '../../runtime/index.ts'
+import { NO_HISTORY } from '../../../coordinator-records/index.ts'
+import { waitForLeader } from '../../runtime/index.ts'
 import type { Histories, PartitionId } from '../../runtime/index.ts'
 import type { GroupOptions } from '../kind.ts'
 import type { StoredOffset } from './stored.ts'

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
+import { offsetCommitRecord } from '../../../coordinator-records/index.ts'
 import { BrokerSettings } from '../../../metadata/index.ts'
 import {
+  ConsumerProtocolSubscription,
   errorCodes,
   writeConsumerProtocol,
-  ConsumerProtocolSubscription,
 } from '../../../protocol/index.ts'
 import { CoreHarness } from '../machine.fixture.ts'
-import { offsetCommitRecord } from '../records.ts'
 import { deleteOrphanedOffsets, onTopicsDeleted } from './delete.ts'
 import { fetchOffsets } from './fetch.ts'
 

@@ -10,7 +10,7 @@
  * again and fetches the offsets.
  */
 import { partitionName } from '../../../base/index.ts'
-import { NO_HISTORY } from '../../runtime/index.ts'
+import { NO_HISTORY } from '../../../coordinator-records/index.ts'
 import type { Histories, TopicsView } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'

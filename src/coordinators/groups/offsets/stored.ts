@@ -6,9 +6,9 @@
  * Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager (`replay`).
  */
 import { ZERO_UUID } from '../../../base/index.ts'
+import { readKey, readOffsetCommit } from '../../../coordinator-records/index.ts'
+import type { CommittedOffset } from '../../../coordinator-records/index.ts'
 import type { KnownTopic, LoggedRecord, TransactionMarker } from '../../runtime/index.ts'
-import { readKey, readOffsetCommit } from '../records.ts'
-import type { CommittedOffset } from '../records.ts'
 
 /** A committed offset and where in the log it was committed. */
 export interface StoredOffset extends CommittedOffset {

@@ -1,6 +1,8 @@
 /** A group coordinator and a share coordinator on fake logs, with metadata that a test changes. */
 import { randomUuid } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
+import type { SharePartitionKey } from '../../../coordinator-records/share-state/index.ts'
 import {
   applyRecords,
   BrokerSettings,
@@ -21,14 +23,8 @@ import {
   settle,
 } from '../../runtime/fakes.fixture.ts'
 import type { LogLine } from '../../runtime/fakes.fixture.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
 import { shareCoordinator, shareStateConfig, shareStateRequests } from '../../share-state/index.ts'
-import type {
-  SharePartitionKey,
-  ShareStateRpcs,
-  StateRequest,
-  StateResult,
-} from '../../share-state/index.ts'
+import type { ShareStateRpcs, StateRequest, StateResult } from '../../share-state/index.ts'
 import { groupConfig } from '../config.ts'
 import { context } from '../coordinator.fixture.ts'
 import { groupCoordinator } from '../machine.ts'

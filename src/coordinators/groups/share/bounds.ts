@@ -7,10 +7,11 @@
  * repeat the finished jobs. So only a group without offsets expires, and a broker limits how many
  * share groups it coordinates.
  */
+import { TYPES } from '../../../coordinator-records/share-groups/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { appendTarget } from '../epochs/target.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
-import { groupTombstones, TYPES } from './records.ts'
+import { groupTombstones } from './records.ts'
 import { refusal } from './refusals.ts'
 import type { Refusal } from './refusals.ts'
 import { ShareGroups, shareGroupsOf } from './stored.ts'

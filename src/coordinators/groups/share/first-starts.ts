@@ -5,14 +5,14 @@
  * skips the records that are produced until then.
  */
 import { INT64_MAX } from '../../../base/index.ts'
+import { NO_HISTORY } from '../../../coordinator-records/index.ts'
 import { shareOffsetReset } from '../../../metadata/index.ts'
-import { NO_HISTORY } from '../../runtime/index.ts'
 import type { GroupCoordinator, GroupOptions } from '../kind.ts'
-import { GroupTask } from './task-driver.ts'
+import type { FirstStart } from './records.ts'
 import { nameOf, unlisted } from './state-partitions.ts'
 import type { SharePartition } from './state-partitions.ts'
-import type { FirstStart } from './records.ts'
 import { findShareGroup, ShareGroup } from './stored.ts'
+import { GroupTask } from './task-driver.ts'
 
 /** By `nameOf`. */
 export type Ends = ReadonlyMap<string, FirstStart>

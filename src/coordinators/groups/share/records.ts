@@ -1,38 +1,19 @@
 /**
- * The records of share groups in `__consumer_offsets`, byte for byte as Apache Kafka 4.3 writes
- * them (GroupCoordinatorRecordHelpers). Keys and targets have the layouts of
- * `../epochs/records.ts`. While partitions wait for their state, the state partition metadata also
- * has a tagged field of our own: the start offsets of those partitions.
+ * Converts the state of a share group to records and back, as Apache Kafka's coordinator does.
+ * `coordinator-records/share-groups/` has the schemas of those records.
  */
 import type { Uuid } from '../../../base/index.ts'
+import { keyOf, readValue, valueOf } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import {
-  array,
-  field,
-  int32,
-  int64,
-  int8,
-  message,
-  nullable,
-  string,
-  uuid,
-} from '../../../wire/index.ts'
-import { OWN_TAG } from '../../runtime/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
+  CurrentValue,
+  GroupEpochValue,
+  StatePartitionsValue,
+  SubscriptionValue,
+  TYPES,
+} from '../../../coordinator-records/share-groups/index.ts'
 import { assignmentOf, topicsOf } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
-import { hash64 } from '../assignment/hash.ts'
-import { keyOf, TargetEpochValue, TargetValue, valueOf } from '../epochs/records.ts'
-import type { RecordLayout } from '../kind.ts'
-import { readValue } from '../records.ts'
-
-export const TYPES = {
-  subscription: 10,
-  groupEpoch: 11,
-  targetEpoch: 12,
-  target: 13,
-  current: 14,
-  statePartitions: 15,
-} as const
 
 /** A member of a share group has no other state: it gives nothing back, and waits for nobody. */
 const STABLE = 0
@@ -75,40 +56,6 @@ export interface TopicStatePartitions {
   /** The deletion of the topic's state has begun, and is not known to be complete. */
   readonly isDeleting: boolean
 }
-
-const versions = { versions: [0, 0], flexibleSince: 0 } as const
-
-const SubscriptionValue = message(
-  { name: 'ShareGroupMemberMetadataValue', ...versions },
-  { rackId: nullable(string), clientId: string, clientHost: string, topics: array(string) },
-)
-
-const GroupEpochValue = message(
-  { name: 'ShareGroupMetadataValue', ...versions },
-  { groupEpoch: int32, hash: hash64 },
-)
-
-const CurrentValue = message(
-  { name: 'ShareGroupCurrentMemberAssignmentValue', ...versions },
-  {
-    memberEpoch: int32,
-    previousEpoch: int32,
-    state: int8,
-    assigned: array({ topicId: uuid, partitions: array(int32) }),
-  },
-)
-
-const topicPartitions = { topicId: uuid, name: string, partitions: array(int32) }
-const firstStarts = array({ partition: int32, offset: int64, leaderEpoch: int32 })
-
-const StatePartitionsValue = message(
-  { name: 'ShareGroupStatePartitionMetadataValue', ...versions },
-  {
-    initializing: array({ ...topicPartitions, starts: field(firstStarts, { tag: OWN_TAG }) }),
-    initialized: array(topicPartitions),
-    deleting: array({ topicId: uuid, name: string }),
-  },
-)
 
 export function subscriptionRecord(
   groupId: string,
@@ -212,12 +159,3 @@ export function groupTombstones(groupId: string): DraftRecord[] {
   const types = [TYPES.targetEpoch, TYPES.statePartitions, TYPES.groupEpoch]
   return types.map((type) => ({ key: keyOf(type, groupId), value: null }))
 }
-
-export const layouts = new Map<number, RecordLayout>([
-  [TYPES.groupEpoch, ['shareGroupEpoch', GroupEpochValue]],
-  [TYPES.subscription, ['shareMember', SubscriptionValue, 'member']],
-  [TYPES.targetEpoch, ['shareTargetEpoch', TargetEpochValue]],
-  [TYPES.target, ['shareTarget', TargetValue, 'member']],
-  [TYPES.current, ['shareAssignment', CurrentValue, 'member']],
-  [TYPES.statePartitions, ['sharePartitions', StatePartitionsValue]],
-])

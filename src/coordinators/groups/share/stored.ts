@@ -1,4 +1,5 @@
 /** The share groups of one `__consumer_offsets` partition, and how each record changes them. */
+import { TYPES } from '../../../coordinator-records/share-groups/index.ts'
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import type { Connection } from '../epochs/disconnects.ts'
@@ -6,13 +7,7 @@ import { StoredGroups } from '../epochs/stored.ts'
 import type { RecordRules } from '../epochs/stored.ts'
 import { newEpochs, readTarget, SubscribedTopics } from '../epochs/target.ts'
 import type { GroupsState } from '../kind.ts'
-import {
-  readCurrent,
-  readGroupEpoch,
-  readStatePartitions,
-  readSubscription,
-  TYPES,
-} from './records.ts'
+import { readCurrent, readGroupEpoch, readStatePartitions, readSubscription } from './records.ts'
 import type { Current, StatePartitions, Subscription } from './records.ts'
 
 const NO_SUBSCRIPTION: Subscription = { rackId: null, clientId: '', clientHost: '', topics: [] }

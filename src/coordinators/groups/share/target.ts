@@ -1,11 +1,11 @@
 /**
  * Decides when a share group gets a new target assignment, and which partitions can be assigned.
  */
+import { TYPES } from '../../../coordinator-records/share-groups/index.ts'
 import { assignSimple } from '../assignment/simple.ts'
 import { appendTarget, targetDueInMs } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import { raiseEpoch } from './members.ts'
-import { TYPES } from './records.ts'
 import type { ShareGroup } from './stored.ts'
 
 export const ASSIGNOR = 'simple'

@@ -1,10 +1,10 @@
 /** The group machine with real metadata, and the requests of stream threads for the group 'g'. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { assert, present } from '../../../base/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
+import { readSubjectKey } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import { Cluster } from '../cluster.fixture.ts'
 import { groupConfig } from '../config.ts'
-import { readSubjectKey } from '../epochs/records.ts'
 import type { CallContext } from '../kind.ts'
 import { CONTEXT, CoreHarness } from '../machine.fixture.ts'
 import type { HeartbeatAnswer } from './answer.ts'

@@ -1,6 +1,6 @@
 /** The bytes are those that StreamsCoordinatorRecordHelpers of Apache Kafka 4.4.0 has written. */
 import { expect, test } from 'vitest'
-import { inspectGroupRecord } from '../inspect/index.ts'
+import { inspectGroupRecord } from '../../../coordinator-records/inspect/index.ts'
 import { owning } from './harness.fixture.ts'
 import {
   currentTasksRecord,

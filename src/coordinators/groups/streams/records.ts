@@ -1,39 +1,23 @@
 /**
- * The records of a streams group, byte for byte as Apache Kafka 4.4 writes them
- * (org.apache.kafka.coordinator.group.streams.StreamsCoordinatorRecordHelpers, and the schemas in
- * kafka-group-coordinator).
+ * Converts the state of a streams group to records and back, as Apache Kafka's coordinator does.
+ * `coordinator-records/streams-groups/` has the schemas of those records.
  */
+import { keyOf, readValue, TargetEpochValue, valueOf } from '../../../coordinator-records/index.ts'
+import type { DraftRecord } from '../../../coordinator-records/index.ts'
 import {
-  array,
-  field,
-  int16,
-  int32,
-  int8,
-  message,
-  nullable,
-  string,
-  struct,
-  uint16,
-} from '../../../wire/index.ts'
+  CurrentTasksValue,
+  GroupEpochValue,
+  NOT_VALIDATED,
+  ProfileValue,
+  recordTypes,
+  TargetValue,
+  TopologyValue,
+} from '../../../coordinator-records/streams-groups/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
-import type { DraftRecord } from '../../runtime/index.ts'
-import { hash64 } from '../assignment/hash.ts'
 import type { Since } from '../epochs/members.ts'
-import { keyOf, TargetEpochValue, valueOf } from '../epochs/records.ts'
-import type { RecordLayout } from '../kind.ts'
-import { readValue } from '../records.ts'
 import { listOf, listsOf, NO_TASKS, rolesOf, tasksOf } from './roles.ts'
 import type { Roles, Tasks } from './roles.ts'
 import type { Topology } from './topology.ts'
-
-export const recordTypes = {
-  groupEpoch: 17,
-  profile: 19,
-  targetEpoch: 20,
-  target: 21,
-  current: 22,
-  topology: 23,
-} as const
 
 // The states of a member. Those of a consumer group have other numbers.
 
@@ -65,26 +49,6 @@ export const NO_CURRENT_TASKS: CurrentTasks = {
   since: new Map(),
 }
 
-const flexible = { versions: [0, 0], flexibleSince: 0 } as const
-const keyValue = { key: string, value: string }
-const taskIds = { subtopologyId: string, partitions: array(int32) }
-
-/** The topology is not ready. */
-export const NOT_VALIDATED = -1
-
-export const GroupEpochValue = message(
-  { name: 'StreamsGroupMetadataValue', ...flexible },
-  {
-    epoch: int32,
-    hash: hash64,
-    validatedTopologyEpoch: field(int32, { tag: 0, default: NOT_VALIDATED }),
-    assignorSettings: field(nullable(array(keyValue)), { tag: 1 }),
-    // These two belong to a plug-in of Apache Kafka (KIP-1331). They are only carried along.
-    storedDescriptionEpoch: field(int32, { tag: 2, default: -1 }),
-    failedDescriptionEpoch: field(int32, { tag: 3, default: -1 }),
-  },
-)
-
 /** What the group epoch was written for. */
 export type Basis = Omit<Decoded<typeof GroupEpochValue>, 'epoch'>
 
@@ -95,22 +59,6 @@ export const NO_BASIS: Basis = {
   storedDescriptionEpoch: -1,
   failedDescriptionEpoch: -1,
 }
-
-export const ProfileValue = message(
-  { name: 'StreamsGroupMemberMetadataValue', ...flexible },
-  {
-    instanceId: nullable(string),
-    rackId: nullable(string),
-    clientId: string,
-    clientHost: string,
-    rebalanceTimeoutMs: int32,
-    topologyEpoch: int32,
-    processId: string,
-    userEndpoint: nullable(struct({ host: string, port: uint16 })),
-    /** Sorted by key. */
-    clientTags: array(keyValue),
-  },
-)
 
 /** What a member has said about itself. */
 export type Profile = Decoded<typeof ProfileValue>
@@ -126,58 +74,6 @@ export const NO_PROFILE: Profile = {
   userEndpoint: null,
   clientTags: [],
 }
-
-const TargetValue = message(
-  { name: 'StreamsGroupTargetAssignmentMemberValue', ...flexible },
-  { activeTasks: array(taskIds), standbyTasks: array(taskIds), warmupTasks: array(taskIds) },
-)
-
-const heldTasks = array({
-  ...taskIds,
-  epochs: field(nullable(array(int32)), { tag: 0 }),
-})
-
-const CurrentTasksValue = message(
-  { name: 'StreamsGroupCurrentMemberAssignmentValue', ...flexible },
-  {
-    epoch: int32,
-    previousEpoch: int32,
-    state: int8,
-    activeTasks: heldTasks,
-    standbyTasks: heldTasks,
-    warmupTasks: heldTasks,
-    revokingActive: heldTasks,
-    revokingStandby: heldTasks,
-    revokingWarmup: heldTasks,
-  },
-)
-
-const topicInfo = {
-  name: string,
-  partitions: int32,
-  replicationFactor: int16,
-  topicConfigs: array(keyValue),
-}
-
-export const TopologyValue = message(
-  { name: 'StreamsGroupTopologyValue', ...flexible },
-  {
-    epoch: int32,
-    subtopologies: array({
-      subtopologyId: string,
-      sourceTopics: array(string),
-      sourceTopicRegex: array(string),
-      stateChangelogTopics: array(topicInfo),
-      repartitionSinkTopics: array(string),
-      repartitionSourceTopics: array(topicInfo),
-      copartitionGroups: array({
-        sourceTopics: array(int16),
-        sourceTopicRegex: array(int16),
-        repartitionSourceTopics: array(int16),
-      }),
-    }),
-  },
-)
 
 export function groupEpochRecord(groupId: string, epoch: number, basis: Basis): DraftRecord {
   const value = valueOf(GroupEpochValue, { ...basis, epoch })
@@ -266,12 +162,3 @@ export function groupTombstones(groupId: string): DraftRecord[] {
     value: null,
   }))
 }
-
-export const layouts = new Map<number, RecordLayout>([
-  [recordTypes.groupEpoch, ['streamsGroupEpoch', GroupEpochValue]],
-  [recordTypes.profile, ['streamsMember', ProfileValue, 'member']],
-  [recordTypes.targetEpoch, ['streamsTargetEpoch', TargetEpochValue]],
-  [recordTypes.target, ['streamsTarget', TargetValue, 'member']],
-  [recordTypes.current, ['streamsAssignment', CurrentTasksValue, 'member']],
-  [recordTypes.topology, ['streamsTopology', TopologyValue]],
-])

@@ -3,11 +3,11 @@
  * it and from the cluster's current topics.
  */
 import { someOf } from '../../../base/index.ts'
+import { valueOf } from '../../../coordinator-records/index.ts'
+import { TopologyValue } from '../../../coordinator-records/streams-groups/index.ts'
 import { isRestoring } from '../../../metadata/index.ts'
 import type { MetadataImage } from '../../../metadata/index.ts'
-import { valueOf } from '../epochs/records.ts'
 import { SubscribedTopics } from '../epochs/target.ts'
-import { TopologyValue } from './records.ts'
 import { configureTopology, MISSING_INTERNAL_TOPICS, topicsOfTopology } from './topology.ts'
 import type { ConfiguredTopology, Topology } from './topology.ts'
 

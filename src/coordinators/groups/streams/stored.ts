@@ -1,19 +1,17 @@
 /** The streams groups of one `__consumer_offsets` partition, and how each record changes them. */
+import { readValue } from '../../../coordinator-records/index.ts'
+import {
+  GroupEpochValue,
+  ProfileValue,
+  recordTypes,
+  TopologyValue,
+} from '../../../coordinator-records/streams-groups/index.ts'
 import { StoredGroups } from '../epochs/stored.ts'
 import type { RecordRules } from '../epochs/stored.ts'
 import type { GroupStep } from '../kind.ts'
-import { readValue } from '../records.ts'
 import { StreamsGroup } from './group.ts'
 import type { Member } from './group.ts'
-import {
-  GroupEpochValue,
-  NO_CURRENT_TASKS,
-  ProfileValue,
-  readCurrentTasks,
-  readTarget,
-  recordTypes,
-  TopologyValue,
-} from './records.ts'
+import { NO_CURRENT_TASKS, readCurrentTasks, readTarget } from './records.ts'
 import { StoredTopology } from './stored-topology.ts'
 
 const RULES: RecordRules<StreamsGroup, Member> = {

@@ -5,10 +5,11 @@
  * (`maybeUpdateStreamsTargetAssignment`, `computeDelayedTargetAssignment`).
  */
 import { assert } from '../../../base/index.ts'
+import { NOT_VALIDATED } from '../../../coordinator-records/streams-groups/index.ts'
 import { targetDueInMs } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import type { Member, StreamsGroup } from './group.ts'
-import { groupEpochRecord, NOT_VALIDATED, targetEpochRecord, targetRecord } from './records.ts'
+import { groupEpochRecord, targetEpochRecord, targetRecord } from './records.ts'
 import type { Basis } from './records.ts'
 import { isSameRoles, NO_TASKS } from './roles.ts'
 import type { Roles } from './roles.ts'

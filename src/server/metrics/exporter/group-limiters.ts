@@ -2,14 +2,14 @@
  * Limits the cardinality of the group metrics. If a coordinator has too many groups, a scrape
  * reports the active ones first, and among those the ones with the highest lag.
  */
+import { shareKeyOf } from '../../../coordinator-records/share-state/index.ts'
 import {
   consumedTopic,
   consumedTopics,
-  groupSummary,
   groupSummaries,
+  groupSummary,
 } from '../../../coordinators/groups/index.ts'
 import type { ConsumedTopic, GroupSummary } from '../../../coordinators/groups/index.ts'
-import { shareKeyOf } from '../../../coordinators/share-state/index.ts'
 import type { StoredShareState } from '../../../coordinators/share-state/index.ts'
 import type { Broker } from '../../services.ts'
 import { CardinalityLimiter } from '../cardinality-limiter.ts'

@@ -3,6 +3,7 @@
  * TransactionLogValue). Each record holds the whole state of one transactional id.
  */
 import { indexesByTopic, partitionsOf } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
 import {
   array,
   field,
@@ -15,10 +16,42 @@ import {
   Reader,
   string,
 } from '../../wire/index.ts'
-import { encodePrefixed } from '../runtime/index.ts'
-import type { DraftRecord } from '../runtime/index.ts'
-import { STATES, TV2 } from './transaction.ts'
-import type { Transaction } from './transaction.ts'
+import { encodePrefixed } from '../index.ts'
+import type { DraftRecord } from '../index.ts'
+
+/** The log stores a state as its index in this list. */
+export const STATES = [
+  'Empty',
+  'Ongoing',
+  'PrepareCommit',
+  'PrepareAbort',
+  'CompleteCommit',
+  'CompleteAbort',
+] as const
+export type TransactionState = (typeof STATES)[number]
+
+/** The protocol in which each transaction has its own producer epoch (KIP-890). */
+export const TV2 = 2
+
+export interface Producer {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
+export interface Transaction extends Producer {
+  readonly state: TransactionState
+  readonly partitions: readonly TopicPartition[]
+  readonly timeoutMs: number
+  /** When the first partition was added (wall clock); -1 in state Empty. */
+  readonly startMs: number
+  readonly updateMs: number
+  /** The producer id before the epochs ran out, or -1. */
+  readonly previousProducerId: number
+  /** In a Prepare state: the producer id to continue with because the epochs ran out, or -1. */
+  readonly nextProducerId: number
+  /** {@link TV2}, or a lower number for the older protocol. */
+  readonly version: number
+}
 
 const KEY_TYPE = 0
 

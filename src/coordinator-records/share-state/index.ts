@@ -20,9 +20,17 @@ import {
   WireError,
 } from '../../wire/index.ts'
 import type { Message } from '../../wire/index.ts'
-import { encodePrefixed, historyEpochField } from '../runtime/index.ts'
-import type { DraftRecord } from '../runtime/index.ts'
-import type { StateBatch } from './batches.ts'
+import { encodePrefixed, historyEpochField } from '../index.ts'
+import type { DraftRecord } from '../index.ts'
+
+export interface StateBatch {
+  readonly firstOffset: number
+  /** Inclusive. */
+  readonly lastOffset: number
+  /** Available (0), acknowledged (2), archiving (3) or archived (4). */
+  readonly deliveryState: number
+  readonly deliveryCount: number
+}
 
 /** A share-partition: one partition of a topic, as one share group consumes it. */
 export interface SharePartitionKey {
@@ -49,7 +57,7 @@ export interface Snapshot extends Update {
   readonly createTimestamp: number
   /** Later than `createTimestamp` if the snapshot was only written to free the log. */
   readonly writeTimestamp: number
-  /** See `../runtime/histories.ts`. It covers the start offset and the batches. */
+  /** See `coordinators/runtime/histories.ts`. It covers the start offset and the batches. */
   readonly historyEpoch: number
 }
 

@@ -3,9 +3,9 @@
  * kafka-group-coordinator). A key is an int16 type, the group id, and for some types a subject: a
  * member id or a regular expression. All values have version 0.
  */
-import { array, field, int32, int64, message, Reader, string, uuid } from '../../../wire/index.ts'
-import type { Message } from '../../../wire/index.ts'
-import { encodePrefixed } from '../../runtime/index.ts'
+import { array, field, int32, int64, message, Reader, string, uuid } from '../wire/index.ts'
+import type { Message } from '../wire/index.ts'
+import { encodePrefixed } from './encoding.ts'
 
 const TYPE_BYTES = 2
 

@@ -11,7 +11,7 @@
  * Key: int16 type, then the key's fields. Value: int16 version, then the value's fields; a null
  * value deletes the key.
  */
-import type { Uuid } from '../../base/index.ts'
+import type { Uuid } from '../base/index.ts'
 import {
   array,
   bytes,
@@ -24,10 +24,10 @@ import {
   string,
   uuid,
   WireError,
-} from '../../wire/index.ts'
-import type { Decoded, Draft, Message } from '../../wire/index.ts'
-import { encodePrefixed, historyEpochField, NO_HISTORY } from '../runtime/index.ts'
-import type { DraftRecord } from '../runtime/index.ts'
+} from '../wire/index.ts'
+import type { Decoded, Draft, Message } from '../wire/index.ts'
+import { encodePrefixed, historyEpochField, NO_HISTORY } from './encoding.ts'
+import type { DraftRecord } from './encoding.ts'
 
 /**
  * Key types. 0 and 1 are the same; 0 was written before Kafka 0.9. From 3 on they belong to the
@@ -109,7 +109,7 @@ export interface CommittedOffset {
   readonly expireTimestampMs: number
   /** All zero: unknown. */
   readonly topicId: Uuid
-  /** See `../runtime/histories.ts`. Absent if the offset is taken as it is. */
+  /** See `coordinators/runtime/histories.ts`. Absent if the offset is taken as it is. */
   readonly historyEpoch?: number
 }
 

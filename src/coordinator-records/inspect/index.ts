@@ -2,11 +2,10 @@
  * Decodes the stored records of consumer, share and streams groups for display. This folder is a
  * separate entry point, so that a node does not load it with the coordinator.
  */
-import { layouts as consumer } from '../consumer/records.ts'
-import { readGroupKey, readSubjectKey } from '../epochs/records.ts'
-import { readValue } from '../records.ts'
-import { layouts as share } from '../share/records.ts'
-import { layouts as streams } from '../streams/records.ts'
+import { layouts as consumer } from '../consumer-groups/index.ts'
+import { readGroupKey, readSubjectKey, readValue } from '../index.ts'
+import { layouts as share } from '../share-groups/index.ts'
+import { layouts as streams } from '../streams-groups/index.ts'
 
 const LAYOUTS = new Map([...consumer, ...share, ...streams])
 
