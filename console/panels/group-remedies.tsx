@@ -5,21 +5,21 @@ import { Confirm } from '../parts/confirm.tsx'
 import { Problem, Time } from '../parts/text.tsx'
 import type { Parent } from '../parts/text.tsx'
 import { change, read, useTask } from '../state/calls.ts'
-import type { Diagnosis, LagCause, Place, PlannedSkip } from '../state/contract.ts'
+import type { Diagnosis, LagCause, GroupOffsetView, PlannedSkip } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { session } from '../state/live.ts'
 import { href } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 
 /** Leads to the messages from this offset on, with its record open. Plain text where the console shows none. */
-export function RecordLink({ topic, partition, offset, children }: Place & Parent) {
+export function RecordLink({ topic, partition, offset, children }: GroupOffsetView & Parent) {
   const params = { topic, partition, from: 'offset', at: offset, open: `${partition}-${offset}` }
   const isShown = useStore(session)?.noMessages === null
   return isShown ? <a href={href('messages', params)}>{children}</a> : <>{children}</>
 }
 
 /** Null where nothing can be skipped. */
-type OnSkip = ((place: Place) => void) | null
+type OnSkip = ((place: GroupOffsetView) => void) | null
 
 export function Causes({ findings, needsLongerLook, onSkip }: Diagnosis & { onSkip: OnSkip }) {
   // What comes and goes in a healthy group would flicker here. So it shows only until more is known.
@@ -87,7 +87,12 @@ function Obstacle({ text }: { text: string | null }) {
   return <Problem text={text && `Not yet: ${text}.`} />
 }
 
-export function SkipRecord({ group, place, obstacle, onClose }: Remedy & { place: Place }) {
+export function SkipRecord({
+  group,
+  place,
+  obstacle,
+  onClose,
+}: Remedy & { place: GroupOffsetView }) {
   const { topic, partition } = place
   const { result: record, error, run } = useTask<PlannedSkip>()
   useEffect(() => run(() => read('planSkip', { group, topic, partition })), [])

@@ -7,7 +7,7 @@ import { LagChart } from '../parts/last-hour.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Current, Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
-import type { Group, GroupMember, GroupPartition, Place } from '../state/contract.ts'
+import type { Group, GroupMember, GroupPartition, GroupOffsetView } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { useHistory } from '../state/history.ts'
 import { session, useLive } from '../state/live.ts'
@@ -30,7 +30,7 @@ export function GroupPanel() {
 
 function Details({ group, ...value }: Group & { group: string }) {
   const { state, kind, epoch, lag, uncounted, topics, queue, jobQueue, diagnosis, obstacle } = value
-  const [skipped, setSkipped] = useState<Place | null>(null)
+  const [skipped, setSkipped] = useState<GroupOffsetView | null>(null)
   const [isDeleting, setDeleting] = useState(false)
   const isOfOutbox = diagnosis.findings[0]?.cause === 'outbox-mark'
   const mayChange = useStore(session)?.noChanges === null && !jobQueue && !isOfOutbox
@@ -175,7 +175,7 @@ function Waits({ waits, members }: Group) {
 }
 
 /** Null unless the group has a record before it. */
-function nextOf({ topic, partition, committed, lag }: GroupPartition): Place | null {
+function nextOf({ topic, partition, committed, lag }: GroupPartition): GroupOffsetView | null {
   return committed !== null && (lag ?? 0) > 0 ? { topic, partition, offset: committed } : null
 }
 
@@ -184,7 +184,7 @@ function Partitions({
   queue,
   jobQueue,
   onSkip,
-}: Group & { onSkip: ((place: Place) => void) | null }) {
+}: Group & { onSkip: ((place: GroupOffsetView) => void) | null }) {
   const none = queue ? 'not started' : 'nothing committed'
   return (
     <>

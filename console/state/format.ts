@@ -1,6 +1,6 @@
 /** Figures as text. Null always reads "unknown", never 0. */
 import { formatSize } from '../../src/base/readable.ts'
-import type { Loss } from './contract.ts'
+import type { RecordLossView } from './contract.ts'
 
 const numbers = new Intl.NumberFormat('en-US', { maximumFractionDigits: 1 })
 const lists = new Intl.ListFormat('en-GB')
@@ -24,7 +24,7 @@ export function duration(ms: number): string {
   return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`
 }
 
-export function loss({ records, atWorst }: Loss): string {
+export function loss({ records, atWorst }: RecordLossView): string {
   if (atWorst === 0) return 'none'
   return records === atWorst ? number(records) : `${number(records)} to ${number(atWorst)}`
 }

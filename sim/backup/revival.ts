@@ -3,7 +3,7 @@ import { ArchiveError } from '../../src/archive/index.ts'
 import type { Point } from '../../src/archive/index.ts'
 import { restoreTopic, TopicRestoreError } from '../../src/backup/topic/index.ts'
 import { ClusterClient, KafkaError, UnreachableError } from '../../src/client/index.ts'
-import { StoreError } from '../../src/io/index.ts'
+import { ObjectStoreError } from '../../src/io/index.ts'
 import { RpcError } from '../../src/rpc/index.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import { Violation } from '../violation.ts'
@@ -18,7 +18,7 @@ const REVIVED = 'revived'
 const TIMEOUT_MS = 5_000
 const PATIENCE_MS = 3 * 60_000
 /** What the faults can cause. Whoever gets one runs the command again. */
-const PASSING = [StoreError, UnreachableError, KafkaError, RpcError]
+const PASSING = [ObjectStoreError, UnreachableError, KafkaError, RpcError]
 
 export class Revival {
   readonly #scene: Scene

@@ -5,7 +5,7 @@ import { PACKS } from '../../src/archive/format/names.ts'
 import { restoreNode } from '../../src/backup/restore/index.ts'
 import type { RestoreOptions, RestoreReport } from '../../src/backup/restore/index.ts'
 import { present } from '../../src/base/index.ts'
-import { StoreError } from '../../src/io/index.ts'
+import { ObjectStoreError } from '../../src/io/index.ts'
 import { readRestoreNode } from '../../src/node/index.ts'
 import { CLUSTER_ID, Cluster } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/cluster.ts'
@@ -120,7 +120,7 @@ export class Site {
       await this.#run(node, process, { pointId: oldest.id, onPlan })
       return true
     } catch (error) {
-      if (error instanceof StoreError) return false
+      if (error instanceof ObjectStoreError) return false
       if (!(error instanceof ArchiveError) || error.code === 'DAMAGED') throw error
       // An object that is still there has looked missing, because the folder was not mounted.
       if (!isHeld || !store.hasDeleted(error.object)) return false

@@ -1,7 +1,7 @@
 /** What happens to the disks and addresses of a whole cluster. The operator does what a refusal advises. */
 import { Violation } from '../violation.ts'
 import type { Accident } from './profile.ts'
-import type { JoinScene, Member } from './scene.ts'
+import type { JoinScene, JoinedNode } from './scene.ts'
 
 export const accidents: Record<Accident, (scene: JoinScene) => Promise<void>> = {
   async wipes(scene) {
@@ -115,8 +115,8 @@ export const accidents: Record<Accident, (scene: JoinScene) => Promise<void>> = 
 
 async function move(
   scene: JoinScene,
-  moved: readonly Member[],
-  down: readonly Member[],
+  moved: readonly JoinedNode[],
+  down: readonly JoinedNode[],
 ): Promise<void> {
   await scene.takeDown(down)
   scene.moveTo(scene.nodes.map((node) => (moved.includes(node) ? scene.clone(node) : node)))
@@ -130,7 +130,7 @@ function rollBackFirst({ first, prng, snapshots }: JoinScene): void {
   first.mustBeRefused = true
 }
 
-async function expectRefusal({ poller }: JoinScene, node: Member): Promise<void> {
+async function expectRefusal({ poller }: JoinScene, node: JoinedNode): Promise<void> {
   await poller.until('a refusal', () => node.isUp || !node.isAlive)
   if (node.isUp) throw new Violation('copy serves', `node ${node.id} on ${node.plan.host}`)
   node.mustBeRefused = false
@@ -154,7 +154,7 @@ function watchOriginal({ nodes }: JoinScene): () => void {
 }
 
 /** A copy that serves must send neither its clients nor its followers to the original. */
-function checkAddresses({ running }: Member, copies: readonly Member[]): void {
+function checkAddresses({ running }: JoinedNode, copies: readonly JoinedNode[]): void {
   for (const { id, endpoints } of running?.metadata.image.cluster.brokers.values() ?? []) {
     const old = endpoints.find(({ host }) => host !== copies[id - 1]?.plan.host)
     if (old !== undefined) throw new Violation('old address', `broker ${id} is on ${old.host}`)

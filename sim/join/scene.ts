@@ -22,7 +22,7 @@ const SETTINGS = {
   'log.dir.reserve.bytes': '0',
 }
 
-export class Member extends ClusterNode {
+export class JoinedNode extends ClusterNode {
   readonly plan: NodePlan
   /** Unless this is set, a node that ends by itself fails the seed. */
   mustBeRefused = false
@@ -46,7 +46,7 @@ export class Member extends ClusterNode {
     this.start()
   }
 
-  join(list: readonly Member[], settings: Readonly<Record<string, string>> = {}): void {
+  join(list: readonly JoinedNode[], settings: Readonly<Record<string, string>> = {}): void {
     const hosts = list.map(({ plan }) => plan.host).join(',')
     this.startWith({ 'cluster.join': hosts, 'node.id': String(this.id), ...settings })
   }
@@ -71,9 +71,9 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
   /** Earlier states of the disks. */
   readonly snapshots: { id: number; isGrown: boolean; disk: DiskSnapshot }[] = []
   /** The cluster that the programs use, in the order of its ids. */
-  nodes: readonly Member[]
+  nodes: readonly JoinedNode[]
   readonly #releases = new Releases(this.world, 10)
-  readonly #machines: Member[] = []
+  readonly #machines: JoinedNode[] = []
   /** The programs read their addresses here whenever they open the log. */
   readonly #addresses: NodePlan[] = []
 
@@ -87,25 +87,25 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
     return this.#machines.reduce((sum, { starts }) => sum + starts, 0)
   }
 
-  get first(): Member {
+  get first(): JoinedNode {
     return present(this.nodes[0], 'There are three nodes')
   }
 
-  newMachine(id: number): Member {
-    const node = new Member(this, id, `host${this.#machines.length + 1}`)
+  newMachine(id: number): JoinedNode {
+    const node = new JoinedNode(this, id, `host${this.#machines.length + 1}`)
     this.#machines.push(node)
     return node
   }
 
   /** A new machine with a copy of the node's disk. */
-  clone(node: Member): Member {
+  clone(node: JoinedNode): JoinedNode {
     const copy = this.newMachine(node.id)
     copy.replaceDisk(node.machine.volume.snapshot())
     return copy
   }
 
   /** Restarts the programs with the addresses of these nodes. */
-  moveTo(nodes: readonly Member[]): void {
+  moveTo(nodes: readonly JoinedNode[]): void {
     this.nodes = nodes
     this.#addresses.splice(0, Infinity, ...nodes.map(({ plan }) => plan))
     for (const { process } of this.programs) process.kill()
@@ -124,7 +124,7 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
     return program
   }
 
-  snapshot(nodes: readonly Member[], isGrown: boolean): void {
+  snapshot(nodes: readonly JoinedNode[], isGrown: boolean): void {
     for (const { id, machine } of nodes) {
       const disk = machine.volume.snapshot('/', this.prng.pick(['files', 'device'] as const))
       this.snapshots.push({ id, isGrown, disk })
@@ -132,7 +132,7 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
   }
 
   /** Ends the nodes together, by SIGTERM, `kill -9` or a power cut. */
-  async takeDown(nodes: readonly Member[]): Promise<void> {
+  async takeDown(nodes: readonly JoinedNode[]): Promise<void> {
     const way = this.prng.pick(['stop', 'kill', 'powerCut'] as const)
     this.world.note(`nemesis: ${way} ${nodes.map(({ plan }) => plan.host).join(' ')}`)
     await Promise.all(nodes.map(async (node) => node[way]()))
@@ -140,7 +140,7 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
   }
 
   /** Starts the nodes within a second, in any order. */
-  async bringUp(nodes: readonly Member[], list = this.nodes): Promise<void> {
+  async bringUp(nodes: readonly JoinedNode[], list = this.nodes): Promise<void> {
     await Promise.all(nodes.map((node) => this.pause(1_000).then(() => node.join(list))))
   }
 
@@ -148,7 +148,7 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
     return sleep(this.operator.io.clock, this.prng.float() * delayMsMax)
   }
 
-  whenUp(nodes: readonly Member[]): Promise<void> {
+  whenUp(nodes: readonly JoinedNode[]): Promise<void> {
     return this.poller.until('nodes to serve', () => nodes.every(({ isUp }) => isUp))
   }
 
@@ -159,7 +159,7 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
 
   /** Waits until each node votes with its disk and address, and has all records. */
   whenWhole(): Promise<void> {
-    const votes = ({ running, plan }: Member): boolean =>
+    const votes = ({ running, plan }: JoinedNode): boolean =>
       running?.parts.quorum.voters.some(
         ({ directoryId, endpoints }) =>
           directoryId === running.logs.dirs[0]?.directoryId && endpoints[0]?.host === plan.host,

@@ -51,6 +51,6 @@ it.each(['denied', 'missing'] as const)('does not wait for a store that is %s', 
   const { shelf, open } = await patient()
   shelf.store.condition = state
   const { requests } = shelf.store.counts
-  await expect(open()).rejects.toMatchObject({ name: 'StoreError' })
+  await expect(open()).rejects.toMatchObject({ name: 'ObjectStoreError' })
   expect(shelf.store.counts.requests).toBe(requests + 1)
 })

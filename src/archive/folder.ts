@@ -1,6 +1,6 @@
 /** One archive's folder in a store. Every call to the store passes through here, and is retried. */
 import { formatAgo, retryDelayMs } from '../base/index.ts'
-import { StoreError } from '../io/index.ts'
+import { ObjectStoreError } from '../io/index.ts'
 import type { ByteRange, Io, ListCursor, ObjectPage, ObjectStore, Timer } from '../io/index.ts'
 import { ArchiveError } from './errors.ts'
 
@@ -105,7 +105,7 @@ export class Folder {
       const onFailure = (error: unknown): void => {
         const nowMs = clock.monotonicMs()
         sinceMs ??= nowMs
-        const isRetriable = error instanceof StoreError && error.code === 'UNAVAILABLE'
+        const isRetriable = error instanceof ObjectStoreError && error.code === 'UNAVAILABLE'
         const isSpent =
           readRetries === undefined
             ? count >= ATTEMPT_COUNT_MAX || nowMs >= sinceMs + RETRY_MS

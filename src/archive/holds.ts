@@ -2,7 +2,7 @@
  * A hold is an empty object with which a reader asks cleaning to wait. The reader periodically
  * replaces its hold with a hold of a new name, so the hold of a reader that has died expires.
  */
-import { StoreError } from '../io/index.ts'
+import { ObjectStoreError } from '../io/index.ts'
 import type { Timer } from '../io/index.ts'
 import type { Folder } from './folder.ts'
 import { holdName, HOLDS, TOKEN_BYTES, untilMsOfHold } from './format/names.ts'
@@ -58,8 +58,8 @@ export async function takeHold(
   return { release, [Symbol.asyncDispose]: release }
 }
 
-function onlyStoreError(error: unknown): StoreError {
-  if (error instanceof StoreError) return error
+function onlyStoreError(error: unknown): ObjectStoreError {
+  if (error instanceof ObjectStoreError) return error
   throw error
 }
 

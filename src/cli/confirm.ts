@@ -20,7 +20,7 @@ export interface ConfirmOptions extends FormatOptions {
 }
 
 /** What a command is about to destroy. */
-export interface Loss {
+export interface Destruction {
   /** Such as "Delete 2 topics?" */
   readonly question: string
   /**
@@ -32,7 +32,7 @@ export interface Loss {
   readonly details?: Readonly<Record<string, unknown>>
 }
 
-type FindLoss = () => Loss | Promise<Loss>
+type FindLoss = () => Destruction | Promise<Destruction>
 
 /** Adds `--dry-run`, unless the command has it already, and `--yes`. */
 export function withConfirmation(command: Command): Command {

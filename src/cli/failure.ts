@@ -50,7 +50,7 @@ const EXPECTED = new Set([
   'RegistryError',
   'RestoreError',
   'RpcError',
-  'StoreError',
+  'ObjectStoreError',
   'TestClusterError',
   'TopicRestoreError',
   'UnreachableError',

@@ -8,7 +8,7 @@ import {
 import type { Racks } from './facts/topic-facts.ts'
 
 /** Committed records that would be gone. */
-export interface Loss {
+export interface RecordLoss {
   /** If the copy that has the most on its disk leads afterwards. */
   readonly records: number
   /** If the copy that has the least leads afterwards. Any in-sync replica may be elected. */
@@ -27,10 +27,10 @@ export interface PartitionExposure {
   readonly onFewerDisks: number
   readonly disks: number
   /** By domain: a rack, `(no rack)` for all brokers that name none, `(all)`. */
-  readonly lostWith: ReadonlyMap<string, Loss>
+  readonly lostWith: ReadonlyMap<string, RecordLoss>
 }
 
-export const NO_LOSS: Loss = { records: 0, atWorst: 0 }
+export const NO_LOSS: RecordLoss = { records: 0, atWorst: 0 }
 export const NO_RACK = '(no rack)'
 export const EVERYTHING = '(all)'
 
@@ -70,7 +70,7 @@ export function exposureOf(
     }))
     const onFewer = (than: number): number =>
       countRecordsFsyncedOnFewerReplicas(ends, than, logStart, highWatermark)
-    const lossIn = (domain: string): Loss => {
+    const lossIn = (domain: string): RecordLoss => {
       const isDark = (id: number): boolean =>
         domain === EVERYTHING || (racks.get(id) ?? NO_RACK) === domain
       const atWorst = isr.every(isDark) ? onFewer(ends.length) : 0
@@ -134,12 +134,12 @@ export interface ClusterExposure {
   readonly partitions: number
   readonly onNoDisk: number
   readonly onFewerDisks: number
-  readonly lostWith: ReadonlyMap<string, Loss>
+  readonly lostWith: ReadonlyMap<string, RecordLoss>
 }
 
 /** Adds up the exposure of several partitions. */
 export function sumOf(partitions: readonly PartitionExposure[]): ClusterExposure {
-  const lostWith = new Map<string, Loss>()
+  const lostWith = new Map<string, RecordLoss>()
   let onNoDisk = 0
   let onFewerDisks = 0
   for (const partition of partitions) {

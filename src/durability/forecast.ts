@@ -3,7 +3,7 @@
  */
 import type { RestoreAfterLoss } from './backup.ts'
 import { EVERYTHING, NO_LOSS } from './exposure.ts'
-import type { Loss, PartitionExposure } from './exposure.ts'
+import type { RecordLoss, PartitionExposure } from './exposure.ts'
 import type { FailureKind } from './survival.ts'
 import { effectiveMinIsr, isFlushedBeforeAck } from './facts/topic-facts.ts'
 import type { PartitionFacts, Racks, TopicFacts } from './facts/topic-facts.ts'
@@ -21,7 +21,7 @@ export interface ClusterNow {
 }
 
 /** Lost records, and counts of partitions. */
-export interface Outcome extends Loss {
+export interface Outcome extends RecordLoss {
   /** Without a leader: no reads and no writes. */
   readonly offline: number
   /** With a leader, but acks=all fails. */
@@ -108,12 +108,15 @@ function lossOf(
   topic: TopicFacts,
   { partition, leader, inSync, replicas }: PartitionFacts,
   exposure: PartitionExposure | undefined,
-): Loss | null {
+): RecordLoss | null {
   if (!replicas.some(fails) || inSync.some(survives)) return NO_LOSS
   // A replica that is out of sync takes over, and what it lacks is lost.
   if (topic.uncleanElection.value === 'true' && replicas.some(survives)) return null
   if (kind === 'process') return NO_LOSS
-  const losing = (all: number): Loss => ({ records: replicas.every(fails) ? all : 0, atWorst: all })
+  const losing = (all: number): RecordLoss => ({
+    records: replicas.every(fails) ? all : 0,
+    atWorst: all,
+  })
   const unarchived = kind === 'disk' ? lacking?.get(topic.topic)?.[partition] : undefined
   if (unarchived !== undefined) return unarchived === null ? null : losing(unarchived)
   if (exposure === undefined) {

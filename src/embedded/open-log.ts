@@ -21,7 +21,7 @@ import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './directory/internal
 import { throwIfMoveMarkerExists } from './directory/move-marker.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
-import type { Loss } from './losses/inspect.ts'
+import type { LostOffsets } from './losses/inspect.ts'
 import { checkBeforeRecovery, checkWithoutLock, finishAcceptance } from './losses/opening.ts'
 import { isMachineDirectory } from './machine/fingerprint-file.ts'
 import {
@@ -159,7 +159,7 @@ export async function openIgnoringMoveMarker(
   warnOfWeakFlush(io, options)
   warnOfLargeSegments(config, options)
   const changeWaiters = new ChangeWaiters()
-  let acceptedLoss: Loss | null = null
+  let acceptedLoss: LostOffsets | null = null
   const manager = await LogManager.open(
     { ...io, telemetry },
     {
@@ -201,7 +201,7 @@ function machineDirectoryError(path: string): LogError {
 
 async function openPartition(
   parts: Omit<LogParts, 'partition' | 'recovery' | 'retention'>,
-  acceptedLoss: Loss | null,
+  acceptedLoss: LostOffsets | null,
 ): Promise<OpenedLog> {
   const { manager, io, options, snapshots } = parts
   // List the snapshots first, because recovery may need them.

@@ -11,7 +11,7 @@ import { listAsync, statAsync } from './async-disk.ts'
 import { DiskError } from './disk.ts'
 import type { DirectoryEntry, Disk, DiskErrorCode, DiskFile } from './disk.ts'
 import type { Entropy } from './entropy.ts'
-import { StoreError } from './object-store.ts'
+import { ObjectStoreError } from './object-store.ts'
 import type {
   ByteRange,
   ListCursor,
@@ -150,12 +150,12 @@ class FolderStore implements ObjectStore {
       const waiting = this.#permits.acquire()
       if (waiting !== null) await waiting
       try {
-        if (this.#calls.isClosed) throw new StoreError('CLOSED', 'the store is closed')
+        if (this.#calls.isClosed) throw new ObjectStoreError('CLOSED', 'the store is closed')
         return await work()
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
         const cause = error.cause instanceof Error ? error.cause.message : error.code
-        throw new StoreError(CODES[error.code] ?? 'UNAVAILABLE', cause)
+        throw new ObjectStoreError(CODES[error.code] ?? 'UNAVAILABLE', cause)
       } finally {
         this.#permits.release()
       }
@@ -210,7 +210,7 @@ class FolderStore implements ObjectStore {
   async #mustExist(folder: string): Promise<void> {
     if (await this.#isFolder(folder)) return
     const advice = folder === this.#root ? 'create it, or mount its file system' : 'is it mounted?'
-    throw new StoreError('NO_STORE', `there is no folder ${folder}; ${advice}`)
+    throw new ObjectStoreError('NO_STORE', `there is no folder ${folder}; ${advice}`)
   }
 }
 

@@ -42,7 +42,7 @@ export type {
   Network,
   NetworkErrorCode,
 } from './network.ts'
-export { StoreError } from './object-store.ts'
+export { ObjectStoreError } from './object-store.ts'
 export type {
   ByteRange,
   ListCursor,

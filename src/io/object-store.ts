@@ -5,7 +5,7 @@
  * Callers never write different contents under the same key, so no call needs to be conditional,
  * and every call may be retried. A call makes one attempt, and ends in bounded time, unless a
  * folder's file system hangs. If it rejects, it may still have had its effect, or have it later.
- * Every failure is a {@link StoreError}.
+ * Every failure is a {@link ObjectStoreError}.
  */
 export interface ObjectStore {
   /** For messages. It holds no secret. */
@@ -76,7 +76,7 @@ export interface S3Settings {
 }
 
 /**
- * Checks the settings, and sends no request. Rejects with {@link StoreError} INVALID.
+ * Checks the settings, and sends no request. Rejects with {@link ObjectStoreError} INVALID.
  *
  * The store is probed before it takes its first content, and `put` rejects if it is unfit.
  * `onWarning` is told of a flaw that harms no backup.
@@ -97,8 +97,8 @@ export type OpenObjectStore = (
 export type StoreErrorCode = 'UNAVAILABLE' | 'DENIED' | 'NO_STORE' | 'INVALID' | 'CLOSED' | 'OTHER'
 
 /** Its message names the action, the object and the cause, and never a secret. */
-export class StoreError extends Error {
-  override readonly name = 'StoreError'
+export class ObjectStoreError extends Error {
+  override readonly name = 'ObjectStoreError'
   readonly code: StoreErrorCode
 
   constructor(code: StoreErrorCode, message: string) {

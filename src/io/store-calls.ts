@@ -1,5 +1,5 @@
 /** What all implementations of {@link ObjectStore} share: the rule for keys, and closing. */
-import { StoreError } from './object-store.ts'
+import { ObjectStoreError } from './object-store.ts'
 
 /** Whether `name` may stand between the slashes of a key. Listings leave out all others. */
 export function isKeyPart(name: string): boolean {
@@ -21,7 +21,7 @@ export class StoreCalls {
   }
 
   /**
-   * Runs `work` unless the store is closed or `key` is malformed. The message of a StoreError from
+   * Runs `work` unless the store is closed or `key` is malformed. The message of a ObjectStoreError from
    * `work` gives only the cause: the action and the object are put before it here.
    *
    * @param key for `list`, a folder. The top is ''.
@@ -35,18 +35,18 @@ export class StoreCalls {
       const fail = (error: unknown): void => {
         const place = `${this.#url.replace(/\/$/, '')}/${key}`
         reject(
-          error instanceof StoreError
-            ? new StoreError(error.code, `Cannot ${action} ${place}: ${error.message}`)
+          error instanceof ObjectStoreError
+            ? new ObjectStoreError(error.code, `Cannot ${action} ${place}: ${error.message}`)
             : error,
         )
       }
-      const end = (): void => fail(new StoreError('CLOSED', 'the store is closed'))
+      const end = (): void => fail(new ObjectStoreError('CLOSED', 'the store is closed'))
       const parts = key.split('/')
       const isWellFormed = (action !== 'list' || parts.pop() === '') && parts.every(isKeyPart)
       if (this.#isClosed) return end()
       if (!isWellFormed) {
         const allowed = "allowed are ASCII letters, digits, '.', '_' and '-', between slashes"
-        return fail(new StoreError('INVALID', `the name is malformed; ${allowed}`))
+        return fail(new ObjectStoreError('INVALID', `the name is malformed; ${allowed}`))
       }
       this.#running.add(end)
       void work()

@@ -47,7 +47,7 @@ export interface CommitSink<Options> {
   send(commit: Commit<Options>, change: EncodedChange): void
 }
 
-export class CommitQueue<Options extends { readonly signal?: AbortSignal | undefined }> {
+export class ChangeQueue<Options extends { readonly signal?: AbortSignal | undefined }> {
   readonly #applied: AppliedState
   readonly #sink: CommitSink<Options>
   readonly #constants = new Constants()

@@ -9,7 +9,7 @@ import { LogError } from '../log/index.ts'
 import type { VersionCode } from './built-in.ts'
 import type { MachineVersion, SchemaResult } from './contracts.ts'
 import { findLoss } from './encoding/find-loss.ts'
-import type { Loss } from './encoding/find-loss.ts'
+import type { EncodingLoss } from './encoding/find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './encoding/json-state.ts'
 import { jsonChanges } from './encoding/json-values.ts'
 import { fieldsOf } from './fingerprint.ts'
@@ -22,7 +22,7 @@ export type AnyVersion = MachineVersion<object, unknown, unknown>
 
 interface Encoding {
   readonly parts: Buffer[]
-  readonly loss: Loss | null
+  readonly loss: EncodingLoss | null
 }
 
 export class GuardedRules extends Rules {

@@ -21,7 +21,7 @@ export {
   ofCommit,
 } from './calls.ts'
 export { checkOptions, TUNING_OPTIONS, withoutIndex } from './check-options.ts'
-export { CommitQueue } from './commit-queue.ts'
+export { ChangeQueue } from './commit-queue.ts'
 export type { Commit } from './commit-queue.ts'
 export type {
   ChangeSchema,

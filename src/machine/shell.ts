@@ -4,7 +4,7 @@
  */
 import { abortable, CALL_OPTIONS, checkCommitOptions, COMMIT_OPTIONS } from './calls.ts'
 import { checkOptions, withoutIndex } from './check-options.ts'
-import type { CommitQueue } from './commit-queue.ts'
+import type { ChangeQueue } from './commit-queue.ts'
 import type { ChangeFeed } from './history/changes.ts'
 import type { ChangesOptions, OpenReaderOptions } from './history/contracts.ts'
 import type { History } from './history/history.ts'
@@ -104,7 +104,7 @@ const NO_OPTIONS = {}
 
 /** The `commit` of both writers. */
 export function commitTo(
-  commits: CommitQueue<CommitOptions>,
+  commits: ChangeQueue<CommitOptions>,
   status: MachineStatus,
   change: unknown,
   given: CommitOptions | undefined,

@@ -1,6 +1,6 @@
 /** Connects the module `backup` to a node. The module is loaded only if `backup.url` is set. */
 import { fileURLToPath } from 'node:url'
-import { StoreError } from '../io/index.ts'
+import { ObjectStoreError } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
 import { archiverHandlers } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
@@ -21,7 +21,7 @@ export async function checkBackup({ openObjectStore }: Io, config: NodeConfig): 
   try {
     ;(await openObjectStore(backup.store)).close()
   } catch (error) {
-    throw error instanceof StoreError ? refuse(error.message) : error
+    throw error instanceof ObjectStoreError ? refuse(error.message) : error
   }
   if (!backup.store.url.startsWith('file:')) return
   const folder = fileURLToPath(backup.store.url)

@@ -2,13 +2,13 @@
 import { describe, expect, it } from 'vitest'
 import { errorCodes } from '../protocol/index.ts'
 import { Cluster, endpointOf } from './quorum-cluster.fixture.ts'
-import type { Member } from './quorum-cluster.fixture.ts'
+import type { QuorumMember } from './quorum-cluster.fixture.ts'
 
 const LOG = /__cluster_metadata-0\/\d+\.log$/
 const ELECTION = /quorum-state\.part$/
 
 /** Makes the disk full from the `nth` write on. Returns a function that frees it. */
-function fill(members: readonly Member[], path: RegExp, nth = 1): () => void {
+function fill(members: readonly QuorumMember[], path: RegExp, nth = 1): () => void {
   const ends = members.map(({ machine }) =>
     machine.volume.inject({
       operations: ['write'],
@@ -27,11 +27,11 @@ function failuresOf({ members }: Cluster): string[] {
   return members.flatMap(({ running }) => running?.failures ?? [])
 }
 
-function membersOf({ members }: Cluster, ids: readonly number[]): Member[] {
+function membersOf({ members }: Cluster, ids: readonly number[]): QuorumMember[] {
   return members.filter(({ id }) => ids.includes(id))
 }
 
-async function othersThanLeader(cluster: Cluster): Promise<Member[]> {
+async function othersThanLeader(cluster: Cluster): Promise<QuorumMember[]> {
   const leader = await cluster.leader()
   return cluster.members.filter(({ id }) => id !== leader.id)
 }
@@ -42,7 +42,7 @@ describe('a full disk', () => {
     await cluster.propose('before')
     await cluster.converged(1)
     const [voter, , observer] = await othersThanLeader(cluster)
-    const makeRoom = fill([voter, observer] as Member[], LOG)
+    const makeRoom = fill([voter, observer] as QuorumMember[], LOG)
     await cluster.propose('meanwhile')
     await cluster.world.run({ forMs: 5_000 })
     expect(observer?.running?.listener.image.configs.ofDefaultBroker().size).toBe(1)
@@ -53,7 +53,7 @@ describe('a full disk', () => {
 
   it('that takes only some of the fetched batches does not keep the replica from catching up', async () => {
     const cluster = await Cluster.start({ voters: 3, observers: 1 })
-    const observer = cluster.members[3] as Member
+    const observer = cluster.members[3] as QuorumMember
     cluster.kill(observer)
     await cluster.propose('a')
     const { id } = await cluster.leader()
@@ -104,7 +104,7 @@ describe('a full disk', () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const [other] = await othersThanLeader(cluster)
-    cluster.kill(other as Member)
+    cluster.kill(other as QuorumMember)
     const { id, running } = await cluster.leader()
     const makeRoom = fill(membersOf(cluster, [id]), /./)
     await expect(cluster.propose('meanwhile')).rejects.toThrow('Nobody acknowledges')
@@ -150,7 +150,7 @@ describe('a full disk', () => {
       voterId: voter?.id ?? -1,
       voterDirectoryId: voter?.directoryId ?? '',
     }
-    const makeRoom = fill([leader] as Member[], LOG)
+    const makeRoom = fill([leader] as QuorumMember[], LOG)
     expect(await cluster.run(running.quorum.removeRaftVoter(removal))).toMatchObject({
       errorCode: errorCodes.KAFKA_STORAGE_ERROR,
     })
@@ -167,7 +167,7 @@ describe('a full disk', () => {
     await cluster.propose('before')
     await cluster.converged(1)
     await cluster.world.run({ forMs: 1_000 })
-    const [leader, voter] = cluster.members as [Member, Member]
+    const [leader, voter] = cluster.members as [QuorumMember, QuorumMember]
     const request = {
       clusterId: null,
       voterId: voter.id,

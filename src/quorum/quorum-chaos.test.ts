@@ -8,7 +8,7 @@ import { expect, it } from 'vitest'
 import { seeds } from '../../test/harness/depth.ts'
 import { Prng } from '../base/index.ts'
 import { Cluster } from './quorum-cluster.fixture.ts'
-import type { Member } from './quorum-cluster.fixture.ts'
+import type { QuorumMember } from './quorum-cluster.fixture.ts'
 import { marked, marksOf } from './quorum-node.fixture.ts'
 
 const SEEDS = seeds(1, 5, 30)
@@ -59,7 +59,7 @@ function propose(cluster: Cluster, name: string, acknowledged: Set<string>): voi
   }
 }
 
-function failuresOf({ running }: Member): string[] {
+function failuresOf({ running }: QuorumMember): string[] {
   return running?.failures ?? []
 }
 

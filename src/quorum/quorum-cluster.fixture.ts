@@ -21,7 +21,7 @@ import type { Voter } from './core/voters.ts'
 
 const PORT = 9093
 
-export interface Member {
+export interface QuorumMember {
   readonly id: number
   readonly machine: Machine
   directoryId: string
@@ -51,7 +51,7 @@ export interface ClusterOptions {
 
 export class Cluster {
   readonly world: World
-  readonly members: Member[] = []
+  readonly members: QuorumMember[] = []
   readonly #options: ClusterOptions
   /** The identities from the initial formatting. */
   readonly #first: { readonly id: number; readonly directoryId: string }[] = []
@@ -89,7 +89,11 @@ export class Cluster {
   }
 
   /** Log dirs as `highwater format` leaves them. */
-  async format(member: Member, directoryId = member.directoryId, isVoter = true): Promise<void> {
+  async format(
+    member: QuorumMember,
+    directoryId = member.directoryId,
+    isVoter = true,
+  ): Promise<void> {
     member.directoryId = directoryId
     const { isDynamic, voters } = this.#options
     const process = member.machine.process('format')
@@ -110,7 +114,7 @@ export class Cluster {
     return this.world.settle(promise)
   }
 
-  async boot(member: Member, overrides: Partial<QuorumOptions> = {}): Promise<Running> {
+  async boot(member: QuorumMember, overrides: Partial<QuorumOptions> = {}): Promise<Running> {
     const { machine, id, directoryId } = member
     const process = machine.process(`node${this.#lives++}`)
     const running = await this.run(this.#boot(process, id, directoryId, overrides))
@@ -164,13 +168,13 @@ export class Cluster {
     return { process, quorum, logs, listener, changes, failures }
   }
 
-  kill(member: Member): void {
+  kill(member: QuorumMember): void {
     member.running?.process.kill()
     member.running = null
   }
 
   /** The member that may write; waits for one. */
-  async leader(forMs = 20_000): Promise<Member & { running: Running }> {
+  async leader(forMs = 20_000): Promise<QuorumMember & { running: Running }> {
     const endMs = this.world.nowMs + forMs
     while (this.world.nowMs < endMs) {
       const found = this.members.find(({ running }) => running?.changes.at(-1)?.isSelf === true)

@@ -5,7 +5,7 @@ import { errorCodes } from '../protocol/index.ts'
 import { cutOff } from '../records/cut-off.fixture.ts'
 import { QuorumError } from './error.ts'
 import { Cluster, endpointOf } from './quorum-cluster.fixture.ts'
-import type { Member } from './quorum-cluster.fixture.ts'
+import type { QuorumMember } from './quorum-cluster.fixture.ts'
 import type { Quorum } from './quorum-driver.ts'
 import { LOG_DIR, marked } from './quorum-node.fixture.ts'
 
@@ -127,7 +127,7 @@ describe('a quorum of three', () => {
     const alterFetched = (records: Buffer): Buffer =>
       ++answers % 3 === 0 ? records.subarray(0, 100) : cutOff(records, 500)
     const cluster = await Cluster.start({ voters: 3, observers: 1, alterFetched })
-    const [one, two] = cluster.members.slice(2) as [Member, Member]
+    const [one, two] = cluster.members.slice(2) as [QuorumMember, QuorumMember]
     for (const member of [one, two]) cluster.kill(member)
     for (let i = 0; i < 30; i++) await cluster.propose(`m${i}`)
     for (const member of [one, two]) await cluster.boot(member)
@@ -161,7 +161,7 @@ describe('the voter set of a quorum', () => {
   it('grows by a node that has caught up, and shrinks even by its leader', async () => {
     const cluster = await Cluster.start({ voters: 1, observers: 2, isDynamic: true })
     await cluster.propose('alone')
-    const [first, second, third] = cluster.members as [Member, Member, Member]
+    const [first, second, third] = cluster.members as [QuorumMember, QuorumMember, QuorumMember]
     for (const member of [second, third]) {
       await cluster.converged(1)
       await cluster.world.run({ forMs: 1000 })
@@ -184,7 +184,7 @@ describe('the voter set of a quorum', () => {
 
   it('does not accept a node that has not caught up, or is of another cluster', async () => {
     const cluster = await Cluster.start({ voters: 1, observers: 1, isDynamic: true })
-    const [, second] = cluster.members as [Member, Member]
+    const [, second] = cluster.members as [QuorumMember, QuorumMember]
     cluster.kill(second)
     expect(await add(cluster, second)).toMatchObject({ errorCode: errorCodes.REQUEST_TIMED_OUT })
     const request = { ...addRequest(second), clusterId: 'another' }
@@ -296,7 +296,7 @@ describe('the voter set of a quorum', () => {
   })
 })
 
-function memberOf(cluster: Cluster, id: number): Member {
+function memberOf(cluster: Cluster, id: number): QuorumMember {
   const member = cluster.members.find((other) => other.id === id)
   if (member === undefined) throw new Error(`No member ${id}`)
   return member
@@ -317,16 +317,16 @@ function cut(cluster: Cluster, a: Machine, b: Machine, isCut: boolean): void {
   }
 }
 
-function keyOf({ id, directoryId }: Member): Parameters<Quorum['removeRaftVoter']>[0] {
+function keyOf({ id, directoryId }: QuorumMember): Parameters<Quorum['removeRaftVoter']>[0] {
   return { clusterId: null, voterId: id, voterDirectoryId: directoryId }
 }
 
-function addRequest(member: Member): Parameters<Quorum['addRaftVoter']>[0] {
+function addRequest(member: QuorumMember): Parameters<Quorum['addRaftVoter']>[0] {
   const listeners = [endpointOf(member.id)]
   return { ...keyOf(member), timeoutMs: 5000, listeners, ackWhenCommitted: true }
 }
 
-async function add(cluster: Cluster, member: Member): Promise<unknown> {
+async function add(cluster: Cluster, member: QuorumMember): Promise<unknown> {
   const { running } = await cluster.leader()
   return cluster.run(running.quorum.addRaftVoter(addRequest(member)))
 }

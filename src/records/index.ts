@@ -8,7 +8,7 @@ export type {
   CompressionType,
   BatchValidationConfig,
   RecordError,
-  Refusal,
+  BatchRefusal,
   BatchSummary,
   TimestampType,
 } from './gateway/check-rules.ts'

@@ -32,8 +32,8 @@ const CODES = {
 } as const
 
 /** Ends a request with an error for its client. */
-export class Refusal extends Error {
-  override readonly name = 'Refusal'
+export class RegistryRefusal extends Error {
+  override readonly name = 'RegistryRefusal'
   readonly kind: keyof typeof CODES
   /** Our explanation, where clients compare the message with Confluent's. */
   readonly detail: string | undefined
@@ -53,19 +53,22 @@ export class Refusal extends Error {
   }
 }
 
-export function invalidSchema(reason: string): Refusal {
-  return new Refusal('invalidSchema', `Invalid schema: ${reason}`)
+export function invalidSchema(reason: string): RegistryRefusal {
+  return new RegistryRefusal('invalidSchema', `Invalid schema: ${reason}`)
 }
 
-export function schemaNotFound(detail: string): Refusal {
-  return new Refusal('noSchema', 'Schema not found', detail)
+export function schemaNotFound(detail: string): RegistryRefusal {
+  return new RegistryRefusal('noSchema', 'Schema not found', detail)
 }
 
-export function nodeIsStopping(): Refusal {
-  return new Refusal('noLeader', 'This node is stopping: ask another')
+export function nodeIsStopping(): RegistryRefusal {
+  return new RegistryRefusal('noLeader', 'This node is stopping: ask another')
 }
 
 /** @param feature in the plural */
-export function notImplemented(feature: string): Refusal {
-  return new Refusal('notPermitted', `Highwater's schema registry does not implement ${feature}`)
+export function notImplemented(feature: string): RegistryRefusal {
+  return new RegistryRefusal(
+    'notPermitted',
+    `Highwater's schema registry does not implement ${feature}`,
+  )
 }

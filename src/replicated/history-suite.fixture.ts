@@ -12,7 +12,7 @@ type Machine = MachineHistory<string> &
   }
 
 /** One new log, and the clock of its programs. */
-export interface Place {
+export interface HistorySetup {
   /** Opens {@link LIST}. */
   open(
     options?: Partial<Omit<MachineSettings<List, string, number>, keyof LogSettings>>,
@@ -50,7 +50,7 @@ export async function readTo(machine: Machine, name: string, last: string): Prom
 
 export const NEXT_VERSION = { version: 2, previous: LIST, migrate: (state: List) => state }
 
-export const HISTORY_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
+export const HISTORY_STORIES: Readonly<Record<string, (place: HistorySetup) => Promise<void>>> = {
   async 'keeps all changes until a program says otherwise, not when it omits the option'(place) {
     await (await place.open({ keepChangesMs: Infinity })).close()
     const script = await place.open()

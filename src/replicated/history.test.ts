@@ -12,12 +12,12 @@ import {
   NEXT_VERSION,
   readTo,
 } from './history-suite.fixture.ts'
-import type { Place } from './history-suite.fixture.ts'
+import type { HistorySetup } from './history-suite.fixture.ts'
 import { moveToCluster, moveToDirectory, openReplicatedStore } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
 import { openStorage } from './storage/open.ts'
 
-function inCluster(world: LogWorld): Place {
+function inCluster(world: LogWorld): HistorySetup {
   return {
     open: (options) => world.openList(options),
     events: world.events,
@@ -30,7 +30,7 @@ function onDisk(world: LogWorld, path = '/log') {
   const machine = world.machine('host')
   const { io } = machine.process('program')
   const { events } = world
-  const place: Place = {
+  const place: HistorySetup = {
     open: (options) =>
       openStateMachine(path, {
         ...LIST,

@@ -5,10 +5,10 @@ import { allOf } from './history-suite.fixture.ts'
 import { failureOf } from './log-world.fixture.ts'
 import type { LogWorld } from './log-world.fixture.ts'
 import { expectRefusal, run, V1, V2, WAITING } from './versions-suite.fixture.ts'
-import type { Place } from './versions-suite.fixture.ts'
+import type { VersionsSetup } from './versions-suite.fixture.ts'
 
 type Stories = Readonly<
-  Record<string, (place: Place, world: Pick<LogWorld, 'io' | 'sleep'>) => Promise<void>>
+  Record<string, (place: VersionsSetup, world: Pick<LogWorld, 'io' | 'sleep'>) => Promise<void>>
 >
 type Table = Record<string, unknown>
 
@@ -26,7 +26,7 @@ export function spoiledBy(spoil: (state: Table) => unknown, formats = {}) {
 }
 
 function mends(spoil: (state: Table) => unknown) {
-  return async (place: Place): Promise<void> => {
+  return async (place: VersionsSetup): Promise<void> => {
     const { v1, v2 } = spoiledBy(spoil)
     await run(place, v1, 1)
     const seen: unknown[] = []

@@ -12,7 +12,7 @@ type Machine = AnyStateMachine<Credit, number, Credit, number> & {
 }
 
 /** One new log. */
-export interface Place {
+export interface ResultsSetup {
   /** Opens {@link CREDIT}. */
   open(options?: object): Promise<Machine>
   readonly events: readonly LogEvent[]
@@ -61,7 +61,7 @@ export async function readLedger(machine: Machine, offsetEnd = 0): Promise<numbe
 const chargeAtOnce = (machine: Machine): Promise<Credit[]> =>
   Promise.all([10, 10, 10].map((cents) => machine.commit(cents)))
 
-export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
+export const RESULT_STORIES: Readonly<Record<string, (place: ResultsSetup) => Promise<void>>> = {
   async 'gives each caller a copy of its result, unless copyResults is false'(place) {
     const machine = await place.open()
     const results = await chargeAtOnce(machine)

@@ -19,7 +19,7 @@ import {
   RESULT_STORIES,
   RESULTS,
 } from './results-suite.fixture.ts'
-import type { Place } from './results-suite.fixture.ts'
+import type { ResultsSetup } from './results-suite.fixture.ts'
 import { openStorage } from './storage/open.ts'
 import { expectRefusal } from './versions-suite.fixture.ts'
 
@@ -30,7 +30,7 @@ function settingsOf({ events }: LogWorld, options?: object) {
   return { ...CREDIT, onEvent, ...options }
 }
 
-function inCluster(world: LogWorld): Place {
+function inCluster(world: LogWorld): ResultsSetup {
   return {
     events: world.events,
     open: (options = {}) =>
@@ -63,7 +63,7 @@ function embedded(story: (place: ReturnType<typeof onDisk>) => Promise<void>): (
 
 /** An operator trims up to a reader's position, which lies after its snapshot. */
 async function trimToReader(
-  place: Place,
+  place: ResultsSetup,
   operate: (work: (log: OperatedLog) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const machine = await place.open()

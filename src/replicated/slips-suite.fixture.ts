@@ -5,14 +5,14 @@ import { expect } from 'vitest'
 import type { StateMachine } from '../embedded/index.ts'
 import { allOf } from './history-suite.fixture.ts'
 import { expectRefusal, run, V1, V2 } from './versions-suite.fixture.ts'
-import type { Place } from './versions-suite.fixture.ts'
+import type { VersionsSetup } from './versions-suite.fixture.ts'
 
 type Shop = ReturnType<typeof V1.initial>
 
-const openShop = async (place: Place, options: object = V1) =>
+const openShop = async (place: VersionsSetup, options: object = V1) =>
   (await place.open(options)) as StateMachine<Shop, unknown, unknown>
 
-export const SLIP_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
+export const SLIP_STORIES: Readonly<Record<string, (place: VersionsSetup) => Promise<void>>> = {
   async 'refuses an inherited migrate, and repeats one that has its own function'(place) {
     const v3 = { ...V2, version: 3, previous: V2 }
     for (const before of [V1, V2]) {

@@ -2,7 +2,7 @@
 import { deserialize, serialize } from 'node:v8'
 import { expect } from 'vitest'
 import { expectRefusal, run, UNNAMED } from './versions-suite.fixture.ts'
-import type { Place } from './versions-suite.fixture.ts'
+import type { VersionsSetup } from './versions-suite.fixture.ts'
 
 type Table = Record<string, unknown>
 const V8 = { stateFormat: { encode: serialize, decode: deserialize } }
@@ -41,7 +41,7 @@ const holding = (make: () => unknown, format: object) => ({
 
 /** @param leftOut what a warning names; null for none */
 function stores(leftOut: string | null, make: () => unknown, format = {}) {
-  return async (place: Place): Promise<void> => {
+  return async (place: VersionsSetup): Promise<void> => {
     await run(place, holding(make, format), 1, 'snapshot', 2, 'snapshot')
     const message = expect.stringContaining(`leaves out the ${leftOut} at value`)
     expect(place.events).toMatchObject(
@@ -52,7 +52,7 @@ function stores(leftOut: string | null, make: () => unknown, format = {}) {
 
 /** The log is kept, and the next version must mend the state. */
 function refuses(what: string, make: () => unknown, format = {}) {
-  return async (place: Place): Promise<void> => {
+  return async (place: VersionsSetup): Promise<void> => {
     const previous = holding(make, format)
     const text = new RegExp(`does not keep the ${what} at value`)
     const machine = await place.open(previous)
@@ -69,7 +69,7 @@ function refuses(what: string, make: () => unknown, format = {}) {
 }
 
 function keepsKeysIn(newTable: () => Table) {
-  return async (place: Place): Promise<void> => {
+  return async (place: VersionsSetup): Promise<void> => {
     const options = {
       initial: () => ({ users: newTable() }),
       apply: ({ users }: { users: Table }, name: string) => void (users[name] = { name }),
@@ -86,7 +86,7 @@ function keepsKeysIn(newTable: () => Table) {
 const withGetter = () => Object.defineProperty({}, 'total', { get: () => 1, enumerable: true })
 const harmless = () => ({ note: undefined, zero: -0, plan: Object.freeze({ cents: 5 }) })
 
-export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
+export const SNAPSHOT_STORIES: Readonly<Record<string, (place: VersionsSetup) => Promise<void>>> = {
   "keeps a user's key __proto__ in a plain object": keepsKeysIn(() => ({})),
   'keeps an object without a prototype': keepsKeysIn(() => Object.create(null) as Table),
   'stores undefined, -0 and frozen objects in JSON': stores(null, harmless),

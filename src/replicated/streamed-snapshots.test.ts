@@ -4,7 +4,7 @@ import { openMachine } from '../embedded/machine/open.ts'
 import { defineBuiltIn } from '../machine/index.ts'
 import type { AnyStateMachine, BuiltInMachine } from '../machine/index.ts'
 import { embedded, replicated } from '../store/store-world.fixture.ts'
-import type { Place } from '../store/store-world.fixture.ts'
+import type { StoreSetup } from '../store/store-world.fixture.ts'
 import { ReplicatedMachine } from './state-machine.ts'
 
 const KIB = 1024
@@ -62,7 +62,7 @@ class Format {
   }
 }
 
-type Open = (place: Place, format: Format) => Promise<Machine>
+type Open = (place: StoreSetup, format: Format) => Promise<Machine>
 const inDirectory: Open = async ({ io, world }, { machine }) =>
   (await openMachine(defineBuiltIn('/log', machine), {
     io,

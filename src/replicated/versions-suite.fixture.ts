@@ -27,13 +27,13 @@ type Machine = Pick<
 }
 
 /** One log. */
-export interface Place {
+export interface VersionsSetup {
   readonly events: LogEvent[]
   open(options: object): Promise<Machine>
   check(options: object): Promise<MachineCheck<object>>
 }
 
-type Stories = Readonly<Record<string, (place: Place) => Promise<void>>>
+type Stories = Readonly<Record<string, (place: VersionsSetup) => Promise<void>>>
 
 interface Shop {
   paid: number[]
@@ -68,7 +68,7 @@ const V3 = {
 
 /** One run of a program. Resolves with its last state. */
 export async function run(
-  place: Pick<Place, 'open'>,
+  place: Pick<VersionsSetup, 'open'>,
   options: object,
   ...steps: unknown[]
 ): Promise<object> {
@@ -88,7 +88,7 @@ export async function expectRefusal(
   expect([error.code, error.message]).toEqual([code, expect.stringMatching(text)])
 }
 
-const warningsOf = ({ events }: Place): string[] =>
+const warningsOf = ({ events }: VersionsSetup): string[] =>
   events
     .splice(0)
     .filter(({ event }) => event === 'log.machine.differs')

@@ -28,7 +28,7 @@ import {
   V2,
   VERSION_STORIES,
 } from './versions-suite.fixture.ts'
-import type { Place } from './versions-suite.fixture.ts'
+import type { VersionsSetup } from './versions-suite.fixture.ts'
 
 const WITH_ALTER_CONFIGS = [...programRights(), ...onTopics('ALTER_CONFIGS', 'log')]
 const page = readFileSync(
@@ -38,7 +38,7 @@ const page = readFileSync(
 
 afterEach(() => void vi.restoreAllMocks())
 
-function placeOf(world: RightsWorld): Place {
+function placeOf(world: RightsWorld): VersionsSetup {
   const events: LogEvent[] = []
   const settings = (options: object) => ({
     ...(options as typeof V1),

@@ -7,14 +7,14 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ReplicatedMachine } from '../replicated/index.ts'
 import { Appender } from './appender.ts'
 import { add, onApacheKafka, replicated } from './store-world.fixture.ts'
-import type { Place, TestStore } from './store-world.fixture.ts'
+import type { StoreSetup, TestStore } from './store-world.fixture.ts'
 
 const TRANSACTIONS = 60
 
 afterEach(() => void vi.restoreAllMocks())
 
 /** As from a distant machine, so that these instances lose each race. */
-function delayCommitsOf(stores: readonly TestStore[], { io }: Place): void {
+function delayCommitsOf(stores: readonly TestStore[], { io }: StoreSetup): void {
   const commit = Reflect.get(ReplicatedMachine.prototype, 'commit')
   vi.spyOn(ReplicatedMachine.prototype, 'commit').mockImplementation(async function (
     this: Pick<TestStore, 'log'>,

@@ -28,7 +28,7 @@ type Options = Partial<StoreSettings<Tables>> & {
   readonly inboxes?: Record<string, InboxFunction<Tables> | InboxOptions<Tables>>
 }
 
-export interface Place {
+export interface StoreSetup {
   readonly world: LogWorld
   /** The program's. */
   readonly io: Io
@@ -42,7 +42,7 @@ export interface Place {
   readonly events: () => string[]
 }
 
-type Story = (place: Place) => Promise<void>
+type Story = (place: StoreSetup) => Promise<void>
 
 function shared(world: LogWorld) {
   const onEvent = (event: LogEvent) => void world.events.push(event)
@@ -55,16 +55,16 @@ export function embedded(story: Story): () => Promise<void> {
     const world = new LogWorld()
     const { events, defaults } = shared(world)
     const { io } = world.machine('host').process('program')
-    const open: Place['open'] = async (options, name = 'log') =>
+    const open: StoreSetup['open'] = async (options, name = 'log') =>
       (await openStore<Tables>(`/${name}`, {
         ...defaults,
         io,
         journalBytes: 0,
         ...options,
       })) as TestStore
-    const openMachine: Place['openMachine'] = (options) =>
+    const openMachine: StoreSetup['openMachine'] = (options) =>
       openStateMachine('/log', { ...LIST, io, ...options })
-    const storeEarlier: Place['storeEarlier'] = (record) =>
+    const storeEarlier: StoreSetup['storeEarlier'] = (record) =>
       storeEarlierRecord(
         (rules) => openEmbeddedMachine(defineBuiltIn('/log', rules), { io, journalBytes: 0 }),
         record,
@@ -76,14 +76,14 @@ export function embedded(story: Story): () => Promise<void> {
 export function replicated(story: Story): () => Promise<void> {
   return LogWorld.with(1, (world) => {
     const { events, defaults } = shared(world)
-    const open: Place['open'] = (options, name = 'log') =>
+    const open: StoreSetup['open'] = (options, name = 'log') =>
       openReplicatedStore<Tables>(world.client(), name, { ...defaults, ...options })
-    const storeEarlier: Place['storeEarlier'] = (record) =>
+    const storeEarlier: StoreSetup['storeEarlier'] = (record) =>
       storeEarlierRecord(
         (rules) => ReplicatedMachine.openBuiltIn(world.client(), 'log', {}, rules),
         record,
       )
-    const openMachine: Place['openMachine'] = (it) => world.openList(it)
+    const openMachine: StoreSetup['openMachine'] = (it) => world.openList(it)
     return story({ world, io: world.io, open, openMachine, storeEarlier, events })
   })
 }

@@ -4,7 +4,7 @@ import type { StoredTransaction } from '../embedded/index.ts'
 import { Retention } from '../machine/index.ts'
 import { hashesOf } from './format.ts'
 import { add, answerOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
-import type { Place, Tables, TestStore } from './store-world.fixture.ts'
+import type { StoreSetup, Tables, TestStore } from './store-world.fixture.ts'
 
 type Delivered = StoredTransaction<Tables>
 
@@ -362,7 +362,7 @@ test(
 )
 
 /** The subscriber of a second instance hangs until the log has lost a transaction that it needs. */
-async function overtaken({ open, world }: Place, options = {}) {
+async function overtaken({ open, world }: StoreSetup, options = {}) {
   const got: Delivered[] = []
   const gate = Promise.withResolvers<void>()
   const store = await open({ subscribers: { bank() {} } })

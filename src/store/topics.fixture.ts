@@ -6,16 +6,16 @@ import type { Store } from '../replicated/open-store.ts'
 import { ERRORS_TABLE } from './format.ts'
 import type { StoredError } from './format.ts'
 import { loadedState } from './rows.fixture.ts'
-import type { Place, Tables, TestStore } from './store-world.fixture.ts'
+import type { StoreSetup, Tables, TestStore } from './store-world.fixture.ts'
 
-export async function addTopic({ world }: Place, name: string, partitions = 1, configs = {}) {
+export async function addTopic({ world }: StoreSetup, name: string, partitions = 1, configs = {}) {
   await createTopic(world.client(), { name, partitions, configs })
   await world.sleep(500)
 }
 
 /** Writes each value as a record of its own. */
 export async function produce(
-  { world }: Place,
+  { world }: StoreSetup,
   topic: string,
   values: Iterable<string>,
   partition = 0,
@@ -35,7 +35,7 @@ export async function produce(
 }
 
 /** What a `read_committed` consumer gets. */
-export async function committed({ world }: Place, topic: string, partition = 0) {
+export async function committed({ world }: StoreSetup, topic: string, partition = 0) {
   const client = world.client()
   const node = await client.any()
   const records = []
@@ -58,7 +58,7 @@ export async function committed({ world }: Place, topic: string, partition = 0) 
 }
 
 /** The values in the topic 'out', which are JSON strings, in a row. */
-export async function published(place: Place): Promise<string> {
+export async function published(place: StoreSetup): Promise<string> {
   return (await committed(place, 'out'))
     .map(({ value }) => JSON.parse(String(value)) as string)
     .join('')

@@ -9,7 +9,7 @@ export interface TopicLayout {
 }
 
 /** A place in a partition's history. */
-export interface Place {
+export interface TopicPosition {
   /** Of the next record. */
   readonly offset: number
   /** The leader epoch of the record before it, or a later one that has reached this offset; -1 if unknown. */
@@ -51,7 +51,7 @@ export interface Wanted {
   readonly topic: string
   readonly layout: TopicLayout
   readonly partition: number
-  readonly from: Place
+  readonly from: TopicPosition
   /** A larger batch comes only if it is the first of the whole answer. */
   readonly bytesMax: number
 }
@@ -62,14 +62,14 @@ export type Fetched =
       /** Null if there are only markers and aborted records, or nothing. */
       readonly chunk: Chunk | null
       /** It lies behind markers and aborted records too. */
-      readonly next: Place
+      readonly next: TopicPosition
       /** The last stable offset: nothing from there on is committed yet. */
       readonly stableEnd: number
       /** The size of the largest batch in the answer, even if that was cut off. 0 without any. */
       readonly batchBytes: number
     }
   /** The log has another history from `next` on. */
-  | { readonly kind: 'diverged'; readonly next: Place }
+  | { readonly kind: 'diverged'; readonly next: TopicPosition }
   | { readonly kind: 'outOfRange'; readonly start: number; readonly end: number }
   | { readonly kind: 'failed'; readonly error: unknown }
 
@@ -95,7 +95,7 @@ export interface Topics {
     topic: string,
     partitions: readonly number[],
     at: 'start' | 'end' | number,
-  ): Promise<Place[]>
+  ): Promise<TopicPosition[]>
   /**
    * Committed records, from one leader. The result is in the order of `wanted`, and a quota may leave gaps.
    *

@@ -6,7 +6,7 @@ import { groupOffsets } from '../../src/client/admin/index.ts'
 import { TEST_CLOCK } from '../../src/client/options/index.ts'
 import { nodeClock } from '../../src/io/index.ts'
 import { fill, HISTORY_STORIES } from '../../src/replicated/history-suite.fixture.ts'
-import type { Place } from '../../src/replicated/history-suite.fixture.ts'
+import type { HistorySetup } from '../../src/replicated/history-suite.fixture.ts'
 import { LIST } from '../../src/replicated/log-world.fixture.ts'
 import type { List } from '../../src/replicated/log-world.fixture.ts'
 import { openStateMachine } from '../../src/replicated/package/index.ts'
@@ -17,7 +17,7 @@ import type { Scene } from './scene.fixture.ts'
 
 const sceneOf = sharedBroker()
 
-function placeIn({ name, broker }: Scene, { onTestFinished }: TestContext): Place {
+function placeIn({ name, broker }: Scene, { onTestFinished }: TestContext): HistorySetup {
   const events: LogEvent[] = []
   let aheadMs = 0
   const nowMs = (): number => Date.now() + aheadMs

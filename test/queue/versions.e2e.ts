@@ -20,7 +20,7 @@ import {
   V2,
   VERSION_STORIES,
 } from '../../src/replicated/versions-suite.fixture.ts'
-import type { Place } from '../../src/replicated/versions-suite.fixture.ts'
+import type { VersionsSetup } from '../../src/replicated/versions-suite.fixture.ts'
 import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
 import { highwater } from '../harness/cli.ts'
 import { required } from '../harness/install.ts'
@@ -30,8 +30,8 @@ import { sharedBroker } from './scene.fixture.ts'
 const ENTRIES = { embedded: 'embedded/index.ts', replicated: 'replicated/package/index.ts' }
 
 interface Library {
-  openStateMachine(name: string, options: object): ReturnType<Place['open']>
-  checkStateMachine(name: string, options: object): ReturnType<Place['check']>
+  openStateMachine(name: string, options: object): ReturnType<VersionsSetup['open']>
+  checkStateMachine(name: string, options: object): ReturnType<VersionsSetup['check']>
 }
 
 const sceneOf = sharedBroker()
@@ -50,7 +50,7 @@ function newLog(kind: keyof typeof ENTRIES, context: TestContext) {
   const name = kind === 'embedded' ? join(temporaryFolder('log'), 'shop') : `log-of-${scene.name}`
   const events: embedded.LogEvent[] = []
   const common = { ...(kind === 'replicated' && { brokers }), onEvent: events.push.bind(events) }
-  const by = (library: Library): Place => ({
+  const by = (library: Library): VersionsSetup => ({
     events,
     check: (options) => library.checkStateMachine(name, { ...common, ...options }),
     async open(options) {

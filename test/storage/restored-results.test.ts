@@ -11,7 +11,7 @@ import { openStateMachine } from '../../src/embedded/index.ts'
 import { allOf } from '../../src/replicated/history-suite.fixture.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { charge, CREDIT, readLedger, RESULTS } from '../../src/replicated/results-suite.fixture.ts'
-import type { Place } from '../../src/replicated/results-suite.fixture.ts'
+import type { ResultsSetup } from '../../src/replicated/results-suite.fixture.ts'
 import { restoreRights, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 
@@ -23,7 +23,7 @@ const OPTIONS = { ...CREDIT, onEvent() {} }
 
 /** @param backUp resolves with the function that restores this point */
 async function expectRestored(
-  open: Place['open'],
+  open: ResultsSetup['open'],
   backUp: () => Promise<() => Promise<void>>,
 ): Promise<void> {
   {

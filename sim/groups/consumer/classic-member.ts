@@ -7,7 +7,7 @@ import type { Decoded } from '../../../src/wire/index.ts'
 import { byTopic, CONSUMER_GROUP, keyOf, ORDERS, REQUEST_MS } from '../scene.ts'
 import type { Scene } from '../scene.ts'
 import { isWithin } from '../sets.ts'
-import { Member, TOPIC_LISTS } from './member.ts'
+import { SimulatedMember, TOPIC_LISTS } from './member.ts'
 import { LEASE_SHARE } from './owners.ts'
 
 const { errorCodes, ConsumerProtocolAssignment, ConsumerProtocolSubscription } = kafka
@@ -17,7 +17,7 @@ const PROTOCOL = { protocolType: 'consumer', protocolName: 'spread' }
 const PROTOCOL_VERSION = 3
 const HEARTBEAT_MS = 500
 
-export class ClassicMember extends Member {
+export class ClassicMember extends SimulatedMember {
   readonly isClassic = true
   #mustJoin = true
   /** The partition counts that it knew when it last joined. */

@@ -29,7 +29,7 @@ export interface Seat {
   mayBeTaken: boolean
 }
 
-export abstract class Member implements Owner {
+export abstract class SimulatedMember implements Owner {
   abstract readonly isClassic: boolean
   readonly name: string
   readonly instanceId: string | null

@@ -7,7 +7,7 @@ import { randomUuid } from '../../../src/base/index.ts'
 import { errorCodes } from '../../../src/protocol/index.ts'
 import { Violation } from '../../violation.ts'
 import { isSame, isWithin } from '../sets.ts'
-import { Member } from './member.ts'
+import { SimulatedMember } from './member.ts'
 import { LEASE_SHARE } from './owners.ts'
 
 const LEAVE = -1
@@ -19,7 +19,7 @@ interface Beat {
   readonly heartbeatIntervalMs: number
 }
 
-export abstract class ReconcilingMember<Answer extends Beat> extends Member {
+export abstract class ReconcilingMember<Answer extends Beat> extends SimulatedMember {
   readonly isClassic = false
   /** What the next heartbeat has, beside the member's name and epoch. */
   protected sends = { all: true, subscription: false, owned: false }

@@ -15,7 +15,7 @@ import { Committer } from './committer.ts'
 import type { CommittingGroup } from './committer.ts'
 import { HeartbeatMember } from './heartbeat-member.ts'
 import { COORDINATOR, TOPIC_LISTS } from './member.ts'
-import type { Member, Seat } from './member.ts'
+import type { SimulatedMember, Seat } from './member.ts'
 import { Owners } from './owners.ts'
 
 export class ConsumerWorkload {
@@ -29,7 +29,7 @@ export class ConsumerWorkload {
   }
   readonly #caller: Caller
   readonly #committer: Committer
-  readonly #members = new Set<Member>()
+  readonly #members = new Set<SimulatedMember>()
 
   constructor(scene: Scene) {
     this.#scene = scene

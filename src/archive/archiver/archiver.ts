@@ -3,7 +3,7 @@
  * copying, and starts again with a new writer after each failure.
  */
 import { AssertionError, describeBug, present, retryDelayMs } from '../../base/index.ts'
-import { StoreError, within } from '../../io/index.ts'
+import { ObjectStoreError, within } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import { Check } from '../checking/check.ts'
 import { ArchiveError, Divergence, isDamage } from '../errors.ts'
@@ -395,7 +395,7 @@ export class Archiver {
 }
 
 function isLossOfArchive(error: Error): boolean {
-  if (error instanceof StoreError) return error.code === 'NO_STORE'
+  if (error instanceof ObjectStoreError) return error.code === 'NO_STORE'
   return isDamage(error) || (error instanceof ArchiveError && error.code === 'NO_ARCHIVE')
 }
 

@@ -1,5 +1,5 @@
 /** Copies extents into new packs from the archive's own bytes, without asking the source. */
-import { StoreError } from '../../io/index.ts'
+import { ObjectStoreError } from '../../io/index.ts'
 import type { Archive } from '../archive.ts'
 import { isDamage } from '../errors.ts'
 import type { Extent } from '../point.ts'
@@ -30,7 +30,7 @@ export async function move(
   try {
     for await (const { bytes } of readBlocks(archive, old)) parts.push(bytes)
   } catch (error) {
-    if (isDamage(error) || error instanceof StoreError) return null
+    if (isDamage(error) || error instanceof ObjectStoreError) return null
     throw error
   }
   const joined = old.reduce((sum, { offsetEnd, mark, oldestMs, newestMs }) => ({

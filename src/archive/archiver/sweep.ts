@@ -6,7 +6,7 @@
  * become unused, and long-lived records are not rewritten again and again because of short-lived
  * records in the same pack.
  */
-import { StoreError } from '../../io/index.ts'
+import { ObjectStoreError } from '../../io/index.ts'
 import { isDamage } from '../errors.ts'
 import type { PointBody } from '../format/bodies.ts'
 import { forEachAdded } from '../format/delta.ts'
@@ -84,7 +84,7 @@ export class Sweep {
         contents.set(block, bytes)
       }
     } catch (error) {
-      if (!isDamage(error) && !(error instanceof StoreError)) throw error
+      if (!isDamage(error) && !(error instanceof ObjectStoreError)) throw error
       contents.clear()
     }
     return contents

@@ -10,7 +10,7 @@
  * This file only finds damage. The archiver repairs the damage: see `Mirror.leave`.
  */
 import { retryDelayMs } from '../../base/index.ts'
-import { StoreError, within } from '../../io/index.ts'
+import { ObjectStoreError, within } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage, missing } from '../errors.ts'
@@ -266,7 +266,7 @@ export class Check {
       if ((await readIdentity(folder)) === null) throw missing(folder.pathOf(IDENTITY))
       this.#loss = null
     } catch (error) {
-      const isGone = error instanceof StoreError && error.code === 'NO_STORE'
+      const isGone = error instanceof ObjectStoreError && error.code === 'NO_STORE'
       if (!isGone && !isDamage(error)) throw error
       this.#loss = messageOf(error)
       if (!wasLost) this.#options.onLoss()
@@ -340,8 +340,9 @@ export class Check {
   }
 
   /** The error by which an object counts as unreadable. Throws it again if it may still pass. */
-  #lasting(error: unknown): StoreError {
-    if (error instanceof StoreError && this.#readFailures + 1 >= READ_FAILURES_MAX) return error
+  #lasting(error: unknown): ObjectStoreError {
+    if (error instanceof ObjectStoreError && this.#readFailures + 1 >= READ_FAILURES_MAX)
+      return error
     throw error
   }
 
@@ -412,6 +413,6 @@ export class Check {
 
 /** Throws `error` again unless it is the store's or the archive's. */
 function messageOf(error: unknown): string {
-  if (error instanceof StoreError || error instanceof ArchiveError) return error.message
+  if (error instanceof ObjectStoreError || error instanceof ArchiveError) return error.message
   throw error
 }

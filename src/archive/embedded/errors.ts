@@ -1,4 +1,4 @@
-import { StoreError } from '../../io/index.ts'
+import { ObjectStoreError } from '../../io/index.ts'
 import type { StoreErrorCode } from '../../io/index.ts'
 import { ArchiveError } from '../errors.ts'
 import type { ArchiveErrorCode } from '../errors.ts'
@@ -24,7 +24,7 @@ export class BackupError extends Error {
 
 /** Errors of the log and its disk go by name: their classes may be those of `highwater/log`'s bundle. */
 export function asBackupError(error: unknown): unknown {
-  if (error instanceof StoreError || error instanceof ArchiveError) {
+  if (error instanceof ObjectStoreError || error instanceof ArchiveError) {
     return new BackupError(error.code, error.message, error)
   }
   if (!(error instanceof Error) || !['LogError', 'DiskError'].includes(error.name)) return error

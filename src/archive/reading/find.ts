@@ -1,6 +1,6 @@
 /** Finds the archives in a store, and checks that a key fits one. */
 import { isoTime } from '../../base/index.ts'
-import { StoreError } from '../../io/index.ts'
+import { ObjectStoreError } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, missing } from '../errors.ts'
@@ -63,7 +63,7 @@ export async function findLines(
     return lineNumbersOf(sourceId, folders).map((number) => lineId(sourceId, number))
   } catch (error) {
     // Keys may be valid for the first line's folder alone. They can have begun no other.
-    if (error instanceof StoreError && error.code === 'DENIED') return [sourceId]
+    if (error instanceof ObjectStoreError && error.code === 'DENIED') return [sourceId]
     throw error
   }
 }

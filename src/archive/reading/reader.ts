@@ -33,7 +33,7 @@ export interface Choice {
   readonly newerInexact: PointSummary | null
 }
 
-/** Its methods reject with {@link ArchiveError}, or with `StoreError` when retries have not helped. */
+/** Its methods reject with {@link ArchiveError}, or with `ObjectStoreError` when retries have not helped. */
 export class ArchiveReader {
   readonly identity: ArchiveIdentity
   readonly #archive: Archive

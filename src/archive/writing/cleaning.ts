@@ -3,7 +3,7 @@
  * of the steps is what makes it safe: README.md explains why.
  */
 import { present } from '../../base/index.ts'
-import { StoreError } from '../../io/index.ts'
+import { ObjectStoreError } from '../../io/index.ts'
 import { getClaim, getPoint } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
@@ -92,7 +92,7 @@ export async function ifPossible(work: () => Promise<unknown>): Promise<void> {
   try {
     await work()
   } catch (error) {
-    if (!(error instanceof StoreError || error instanceof ArchiveError)) throw error
+    if (!(error instanceof ObjectStoreError || error instanceof ArchiveError)) throw error
   }
 }
 

@@ -31,7 +31,7 @@ interface Copy {
  * report. After a failure or a crash, call it again, and it goes on from what it finds written. Until
  * it has finished, the directories do not start.
  *
- * Rejects with RestoreError, ArchiveError, StoreError, MetadataError, LogError or DiskError.
+ * Rejects with RestoreError, ArchiveError, ObjectStoreError, MetadataError, LogError or DiskError.
  */
 export function restoreNode(
   deps: RestoreDeps,

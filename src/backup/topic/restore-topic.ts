@@ -97,7 +97,7 @@ export async function restoreTopic(
 
 /**
  * Restores all topics from one point, and shows them to clients together. Rejects with
- * TopicRestoreError, the client's errors, ArchiveError or StoreError.
+ * TopicRestoreError, the client's errors, ArchiveError or ObjectStoreError.
  *
  * @param topics different names; only one if the options have `as`
  */

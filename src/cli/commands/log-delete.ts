@@ -8,7 +8,7 @@ import { readStoreStatus, waitText } from '../../replicated/inspect/store/index.
 import { examples, printJson, printText, runCommand, withCommon } from '../command-kit.ts'
 import type { CommonOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
-import type { ConfirmOptions, Loss } from '../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../confirm.ts'
 
 export function registerDelete(log: Command): void {
   const command = log
@@ -32,7 +32,7 @@ const HELP = `
 Stop its programs first: one that runs fails, and one that starts creates an empty log. If the command is interrupted, run it again.
 ${examples('highwater log delete shop --dry-run')}`
 
-async function findLoss(client: ClusterClient, owner: Owner): Promise<Loss> {
+async function findLoss(client: ClusterClient, owner: Owner): Promise<Destruction> {
   const [status] = await statusesOf(client, [owner])
   const topics = owner.topics.map(({ topic }) => topic).join(', ')
   const records = status?.readers ? counted(status.end - status.start, 'record') : 'all its records'

@@ -17,7 +17,7 @@ import {
   withFormat,
 } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
-import type { ConfirmOptions, Loss } from '../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../confirm.ts'
 import { UsageError } from '../failure.ts'
 
 interface Options extends ConfirmOptions {
@@ -73,7 +73,7 @@ async function strays(dirs: readonly string[], options: Options): Promise<void> 
   const io = nodeIo()
   const logDirs = [...new Set(dirs.map((dir) => resolve(dir)))]
   let choose = (all: readonly Stray[]): readonly Stray[] => chosen(all, options.only)
-  const findLoss = async (): Promise<Loss> => {
+  const findLoss = async (): Promise<Destruction> => {
     const planned = await deleteStrays(io, logDirs, choose, { dryRun: true })
     const kept = planned.filter(({ refusal }) => refusal !== null)
     const doomed = planned.filter(({ refusal }) => refusal === null)

@@ -8,7 +8,7 @@ import { jsonOfCell } from './csv-cells.ts'
 import { columnsOf, separatorOf } from './csv-header.ts'
 import { ROW_BYTES_MAX, RowCutter } from './csv-rows.ts'
 import type { RawRow } from './csv-rows.ts'
-import type { Place } from './json-reader.ts'
+import type { InputPosition } from './json-reader.ts'
 
 /** The separator and the header are judged by so many rows, or by fewer that have so many bytes. */
 const [HEAD_ROWS, HEAD_BYTES] = [20, 1024 * 1024]
@@ -44,7 +44,7 @@ export interface CsvRecord {
 }
 
 export class CsvReader {
-  readonly #place: Place
+  readonly #place: InputPosition
   readonly #options: CsvOptions
   readonly #cutter = new RowCutter()
   /** Whole rows that are not parsed yet. */
@@ -57,7 +57,7 @@ export class CsvReader {
   #columns: readonly Column[] | null = null
 
   /** @param place follows the line of the row that is being read */
-  constructor(place: Place, options: CsvOptions) {
+  constructor(place: InputPosition, options: CsvOptions) {
     this.#place = place
     this.#options = options
   }

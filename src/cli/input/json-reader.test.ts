@@ -1,11 +1,14 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { JsonReader } from './json-reader.ts'
-import type { Place } from './json-reader.ts'
+import type { InputPosition } from './json-reader.ts'
 
 /** The values and their own texts, from `text` in chunks of `size` bytes. */
-function read(text: string, size = 1000): { values: unknown[]; texts: string[]; place: Place } {
-  const place: Place = { number: 0 }
+function read(
+  text: string,
+  size = 1000,
+): { values: unknown[]; texts: string[]; place: InputPosition } {
+  const place: InputPosition = { number: 0 }
   const reader = new JsonReader(place)
   const values: unknown[] = []
   const texts: string[] = []
@@ -75,7 +78,7 @@ describe('JsonReader', () => {
     ["{'a':1}", 1, 'it is not JSON'],
     ['{"a":1,}', 1, 'it is not JSON'],
   ])('refuses %j with its place', (text, line, cause) => {
-    const place: Place = { number: 0 }
+    const place: InputPosition = { number: 0 }
     const reader = new JsonReader(place)
     expect(() => {
       for (const item of reader.read(Buffer.from(text))) expect(item.value).toHaveProperty('a')

@@ -25,14 +25,14 @@ const BLANK = new Set([0x20, 0x09, RETURN, NEWLINE, COMMA, 0x1a, 0xef, 0xbb, 0xb
 const OBJECT_BYTES_MAX = 64 * 1024 * 1024
 
 /** Where the reader is, for messages. */
-export interface Place {
+export interface InputPosition {
   /** The line or record number, from 1; 0 before the first. */
   number: number
 }
 
 export class JsonReader {
   /** Holds the line in which the last object begins. */
-  readonly #place: Place
+  readonly #place: InputPosition
   #line = 1
   #isInList = false
   /** Between objects, `#` and `//` begin a comment that ends with its line. */
@@ -46,7 +46,7 @@ export class JsonReader {
   /** The last significant byte outside a string. */
   #last = 0
 
-  constructor(place: Place) {
+  constructor(place: InputPosition) {
     this.#place = place
   }
 

@@ -14,7 +14,7 @@ import { encodeRecord, fieldsToEncode } from './encode.ts'
 import type { Encoders } from './encode.ts'
 import { withoutJsonDocument } from './json-document-check.ts'
 import { JsonReader } from './json-reader.ts'
-import type { Place } from './json-reader.ts'
+import type { InputPosition } from './json-reader.ts'
 import { KeyCheck, missingDelimiterError } from './key-check.ts'
 import { linesOf, splitAt } from './split.ts'
 
@@ -72,7 +72,7 @@ async function* readStream(
   options: InputOptions,
   signal: AbortSignal,
 ): AsyncGenerator<ProducedRecord[]> {
-  const place: Place = { number: 0 }
+  const place: InputPosition = { number: 0 }
   const unit = options.isWhole || options.delimiter !== null ? 'record' : 'line'
   try {
     const chunks = addAbortSignal(signal, stream) as AsyncIterable<Buffer>
@@ -100,7 +100,7 @@ type Arrival = (records: ProducedRecord[]) => void
 async function* arrivals(
   chunks: AsyncIterable<Buffer>,
   options: InputOptions,
-  place: Place,
+  place: InputPosition,
 ): AsyncGenerator<Arrival> {
   const { delimiter, isWhole, form } = options
   if (form === 'csv') return yield* csvArrivals(chunks, options, place)
@@ -132,7 +132,7 @@ const CSV_GROUP_BYTES = 256 * 1024
 async function* csvArrivals(
   chunks: AsyncIterable<Buffer>,
   options: InputOptions,
-  place: Place,
+  place: InputPosition,
 ): AsyncGenerator<Arrival> {
   const { keyField, encoders, emptyIsNull } = options
   const { CsvReader } = await import('./csv-reader.ts')
@@ -164,7 +164,7 @@ async function* csvArrivals(
 async function* jsonArrivals(
   chunks: AsyncIterable<Buffer>,
   options: InputOptions,
-  place: Place,
+  place: InputPosition,
 ): AsyncGenerator<Arrival> {
   const reader = new JsonReader(place)
   for await (const chunk of toUtf8(chunks)) {

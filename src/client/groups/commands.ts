@@ -5,7 +5,7 @@
 import type { TopicPartition } from '../../base/index.ts'
 import type { GroupRef } from '../admin/groups.ts'
 
-export interface Place extends TopicPartition {
+export interface PartitionPosition extends TopicPartition {
   readonly offset: number
 }
 
@@ -32,7 +32,7 @@ function quoted(word: string): string {
  * @param connection the options that select the cluster
  */
 export function readCommand(
-  { topic, partition, offset }: Place,
+  { topic, partition, offset }: PartitionPosition,
   connection: readonly string[],
 ): string {
   const one = ['-p', partition, '-o', offset, '-c', 1, '-e', '-f', 'json']
@@ -42,7 +42,7 @@ export function readCommand(
 /** Reads the record, then skips it. A queue needs no skip. */
 export function readAndSkip(
   { group, kind }: GroupRef,
-  place: Place,
+  place: PartitionPosition,
   connection: readonly string[],
   skipOptions: readonly string[] = [],
 ): string[] {

@@ -2,7 +2,7 @@
 import { partitionName, someOf } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import type { Holder } from '../transactions/holders.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 import type { Watch } from './watch.ts'
 
 export type Cause =
@@ -37,7 +37,7 @@ export interface Finding {
   readonly advice: string
   readonly commands?: readonly string[]
   /** The record at which the group stands. */
-  readonly place?: Place
+  readonly place?: PartitionPosition
   /** Only if the members of a standstill keep leaving: how often they have. */
   readonly restarts?: number
   /** The transaction, if it is known which one it is. */

@@ -15,7 +15,7 @@ import {
   shiftByRecords,
 } from '../offsets/resolve.ts'
 import type { TopicSelection } from '../partitions.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 import { counted } from './finding.ts'
 import { flushGroup } from './flush.ts'
 
@@ -84,7 +84,7 @@ export async function planReset(
 export async function planImport(
   client: ClusterClient,
   group: GroupRef | null,
-  places: readonly Place[],
+  places: readonly PartitionPosition[],
 ): Promise<Move[]> {
   const committed = group === null ? [] : await groupOffsets(client, group)
   const current = new Map(committed.map((it) => [partitionName(it), it.offset]))

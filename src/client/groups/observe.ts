@@ -19,7 +19,7 @@ import type { FetchedPartition } from '../consumer/fetch.ts'
 import { nullOnError } from '../partial.ts'
 import { findHolders } from '../transactions/holders.ts'
 import type { Holder } from '../transactions/holders.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 import { queueDelayedBy } from '../admin/delay-group.ts'
 import { oldestUnread } from './oldest-unread.ts'
 import { isAssignedByMember, misassignedTopics } from './subscriptions.ts'
@@ -51,7 +51,7 @@ export interface Observation {
   /** The transactions that are open in held partitions, and where the group's offsets are stored. */
   readonly holders: readonly Holder[]
   /** The oldest record that a group without members has not read, if that is known. */
-  readonly oldest: Place | null
+  readonly oldest: PartitionPosition | null
 }
 
 /** More offsets than these are taken to hold a record, and are not fetched. */
@@ -147,7 +147,7 @@ async function oldestOf(
   client: ClusterClient,
   backlogs: readonly Backlog[],
   previous: Observation | null,
-): Promise<Place | null> {
+): Promise<PartitionPosition | null> {
   const keyOf = (all: readonly Backlog[]): string =>
     all
       .filter(mayHaveRecords)

@@ -7,9 +7,9 @@
 import { INT32_MAX, partitionName } from '../../base/index.ts'
 import { SEPARATORS, splitCsv } from '../csv/index.ts'
 import { ArgumentError } from '../errors.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 
-export interface OffsetLine extends Place {
+export interface OffsetLine extends PartitionPosition {
   /** Null in the form with three columns. */
   readonly group: string | null
 }

@@ -7,20 +7,20 @@ import { askEachLeader, partitionsInBulk } from '../admin/bulk-offsets.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { batchesOf, fetchOnce, isUnreadable } from '../consumer/fetch.ts'
 import type { FetchPosition } from '../consumer/fetch.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 
 /** Each takes a request of its own, because only the first batch of an answer may exceed its limit. */
 const PARTITIONS_MAX = 32
 /** Enough to get past a few markers. */
 const FETCH_BYTES = 64 * 1024
 
-type TimedPlace = Place & { readonly timestampMs: number }
+type TimedPlace = PartitionPosition & { readonly timestampMs: number }
 
 /** Null unless the next record at every position could be read. */
 export async function oldestUnread(
   client: ClusterClient,
   positions: readonly FetchPosition[],
-): Promise<Place | null> {
+): Promise<PartitionPosition | null> {
   if (positions.length > PARTITIONS_MAX) return null
   const byName = new Map(positions.map((it) => [partitionName(it), it]))
   const all = await partitionsInBulk(client, [...new Set(positions.map(({ topic }) => topic))])

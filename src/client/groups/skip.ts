@@ -13,12 +13,12 @@ import { FetchLoop } from '../consumer/fetch-loop.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../offsets/resolve.ts'
 import type { ConsumedRecord } from '../record.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 import { flushGroup } from './flush.ts'
 import { whyNotNow } from './moves.ts'
 
 /** `offset` is the record's. Markers and compaction can leave a gap between `current` and it. */
-export interface Skip extends Place {
+export interface Skip extends PartitionPosition {
   readonly group: string
   /** The committed offset; null if the group has none in this partition. */
   readonly current: number | null

@@ -9,7 +9,7 @@
  */
 import { formatAgo, partitionName } from '../../base/index.ts'
 import { readAndSkip, readCommand } from './commands.ts'
-import type { Place } from './commands.ts'
+import type { PartitionPosition } from './commands.ts'
 import { figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import type { Stall } from './stalls.ts'
@@ -165,7 +165,7 @@ function atLeast(patienceMs: number): string {
   return `${formatAgo(patienceMs)} or more`
 }
 
-function placeOf({ backlog: { topic, partition, position } }: Stall): Place {
+function placeOf({ backlog: { topic, partition, position } }: Stall): PartitionPosition {
   return { topic, partition, offset: position }
 }
 

@@ -34,7 +34,7 @@ export interface LagCause {
   isSettled: boolean
   advice: string
   commands?: readonly string[]
-  place?: Place
+  place?: GroupOffsetView
   restarts?: number
   transaction?: {
     topic: string
@@ -59,14 +59,14 @@ export interface StalledGroups {
   unknown: readonly string[]
 }
 
-export interface Place {
+export interface GroupOffsetView {
   topic: string
   partition: number
   offset: number
 }
 
 /** A record that a group is to skip. */
-export interface Skip extends Place {
+export interface Skip extends GroupOffsetView {
   group: string
 }
 

@@ -87,7 +87,7 @@ export interface Findings {
 }
 
 /** Committed records that would be gone, if the best or the worst copy leads afterwards. */
-export interface Loss {
+export interface RecordLossView {
   records: number
   atWorst: number
 }
@@ -95,7 +95,7 @@ export interface Loss {
 export interface Exposure {
   onNoDisk: number
   onFewerDisks: number
-  lostWith: ReadonlyArray<Loss & { domain: string; nodes: readonly number[] }>
+  lostWith: ReadonlyArray<RecordLossView & { domain: string; nodes: readonly number[] }>
   /** Partitions with exposed records, the worst first. */
   partitions: Listed<{
     topic: string
@@ -118,7 +118,7 @@ export interface AllDisksLost {
 
 export type FailureKind = 'process' | 'power' | 'disk'
 
-export interface Outcome extends Loss {
+export interface Outcome extends RecordLossView {
   offline: number
   readOnly: number
   uncounted: number

@@ -9,7 +9,7 @@ export interface Waiting {
 }
 
 /** Callbacks that wait for a commit, ordered by offset and therefore also by deadline. */
-export class CommitQueue {
+export class CommitWaiters {
   #waiting: Waiting[] = []
 
   get count(): number {

@@ -21,7 +21,7 @@ import { readBatchHeader } from '../../records/index.ts'
 import type { Codec } from '../../records/index.ts'
 import { applyBatch, draftBatch, partsOf } from './batches.ts'
 import type { Fold } from './batches.ts'
-import { CommitQueue } from './commit-queue.ts'
+import { CommitWaiters } from './commit-queue.ts'
 import { replayLog } from './load-driver.ts'
 import type { Action, Counted, Decide, Machine, RecordsProducer, Step } from './machine.ts'
 import { coordinatorError, ShardLogError } from './shard-log.ts'
@@ -69,7 +69,7 @@ export class Shard<S extends Step> {
   readonly #options: ShardOptions
   readonly #onEmitted: (message: S['emitted'][number]) => void
   readonly #timers: TimerSet<Action<S>>
-  readonly #commits = new CommitQueue()
+  readonly #commits = new CommitWaiters()
   readonly #unanswered = new Map<number, (outcome: Outcome<unknown>) => void>()
   /** Actions passed to {@link tell} during loading. */
   readonly #queued: Array<Action<S>> = []

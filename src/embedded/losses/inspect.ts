@@ -24,7 +24,7 @@ export const EPOCH_FILE = `${PARTITION_DIR}/${LEADER_EPOCH_CHECKPOINT_FILE}`
  * past the first of them that no snapshot covers. A plain log reports damage between sound records to
  * whoever reads there, so for it only the records at its two ends count.
  */
-export interface Loss {
+export interface LostOffsets {
   readonly offset: number
   readonly offsetEnd: number
   /** False if the log is trimmed, and no snapshot is left from which a replay could start. */
@@ -34,7 +34,7 @@ export interface Loss {
 }
 
 export interface Findings {
-  loss: Loss | null
+  loss: LostOffsets | null
   /** The checkpoint files that are wrong, with the right offsets. */
   readonly checkpoints: Map<string, number>
   readonly isEpochFileWrong: boolean
@@ -145,7 +145,11 @@ class Inspection {
     return stored
   }
 
-  async findLoss(start: number, recoveryPoint: number, markedEnd: number): Promise<Loss | null> {
+  async findLoss(
+    start: number,
+    recoveryPoint: number,
+    markedEnd: number,
+  ): Promise<LostOffsets | null> {
     const files = this.#files
     const { durableEnd } = files
     const offsetEnd = Math.max(start, recoveryPoint, durableEnd, markedEnd, ...this.#snapshots)

@@ -25,7 +25,7 @@ import type { OpenLogOptions } from '../../machine/index.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC, hasEmbeddedLog } from '../directory/internals.ts'
 import { nullIfMissing, PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/files.ts'
 import { EPOCH_FILE, inspectLog } from './inspect.ts'
-import type { Findings, InspectOptions, Loss } from './inspect.ts'
+import type { Findings, InspectOptions, LostOffsets } from './inspect.ts'
 
 type Options = Pick<OpenLogOptions, 'onEvent' | 'acceptLossFrom'>
 
@@ -40,7 +40,7 @@ export async function checkBeforeRecovery(
   path: string,
   options: Options,
   { isMachine, ignoresLoss }: { isMachine: boolean; ignoresLoss: boolean },
-): Promise<Loss | null> {
+): Promise<LostOffsets | null> {
   const { acceptLossFrom } = options
   if (acceptLossFrom !== undefined && !Number.isSafeInteger(acceptLossFrom))
     throw new LogError(
@@ -95,7 +95,10 @@ async function keepOffsetInLog(disk: Disk, path: string, offset: number): Promis
 }
 
 /** Runs after recovery, which keeps the empty batches of a restore. Rejects with LogError. */
-export async function finishAcceptance(partition: PartitionLog, { offset }: Loss): Promise<void> {
+export async function finishAcceptance(
+  partition: PartitionLog,
+  { offset }: LostOffsets,
+): Promise<void> {
   const { disk, path, health } = partition.state.env
   await partition.truncateTo(offset)
   await health.withErrorHandling(() => writeDataLossMarker(disk, path, 0))
@@ -163,13 +166,13 @@ function report(path: string, { events, loss }: Findings, { onEvent }: Options):
   emitOrWarn({ level: 'error', event: 'log.lost', message: `${path}: ${describe(loss)}` }, onEvent)
 }
 
-function describe({ offset, offsetEnd, isAtStart }: Loss): string {
+function describe({ offset, offsetEnd, isAtStart }: LostOffsets): string {
   return isAtStart
     ? `it lacks the segments of the offsets ${offset} to ${offsetEnd - 1}`
     : `its files show that it had reached offset ${offsetEnd}, but records are missing or damaged at offset ${offset}`
 }
 
-function refusalOf(path: string, loss: Loss, isMachine: boolean): LogError {
+function refusalOf(path: string, loss: LostOffsets, isMachine: boolean): LogError {
   const [effect, lost] = isMachine
     ? ['the state would lack confirmed changes', 'all changes from there on']
     : ['it would lack confirmed records', 'those records']

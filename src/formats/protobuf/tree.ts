@@ -53,7 +53,7 @@ export interface Element extends Located {
 }
 
 /** Where a type or an extension is declared. */
-export interface Place {
+export interface DeclarationSite {
   readonly file: File
   /** With the package, and without a leading dot. */
   readonly fullName: string
@@ -91,7 +91,7 @@ export interface Field extends Element {
   readonly type: TypeUse
   /** Only an extension has it, and a place. */
   readonly extendee: TypeUse | undefined
-  place?: Place
+  place?: DeclarationSite
   file?: File
   /** The message that has it. An extension has none. */
   owner?: Message
@@ -120,7 +120,7 @@ export interface Message extends Element, Scope, Reserving {
   readonly extensionRanges: Array<Range & { readonly options: Options }>
   /** It has a `message` statement of its own in a text, even if it is a map entry. */
   readonly isSpelledOut: boolean
-  place?: Place
+  place?: DeclarationSite
 }
 
 export interface EnumValue extends Element {
@@ -131,7 +131,7 @@ export interface Enum extends Element, Reserving {
   readonly kind: 'enum'
   readonly visibility: Visibility
   readonly values: EnumValue[]
-  place?: Place
+  place?: DeclarationSite
 }
 
 export interface Method extends Element {
@@ -189,7 +189,7 @@ export function isFeatures({ path }: Option): boolean {
   return path[0] === 'features'
 }
 
-export function placeOf(declaration: Declaration): Place {
+export function placeOf(declaration: Declaration): DeclarationSite {
   return present(declaration.place, 'the place of a linked declaration')
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect } from 'vitest'
-import { StoreError } from '../object-store.ts'
+import { ObjectStoreError } from '../object-store.ts'
 import type { ListCursor, ObjectStore } from '../object-store.ts'
 import { conforms } from './harness.fixture.ts'
 import type { Harness, MakeHarness } from './harness.fixture.ts'
@@ -157,7 +157,7 @@ async function keysOf(store: ObjectStore, folder: string, cursor?: ListCursor): 
 
 async function codesOf(calls: ReadonlyArray<Promise<unknown>>): Promise<unknown[]> {
   return (await Promise.allSettled(calls)).map((result) =>
-    result.status === 'rejected' && result.reason instanceof StoreError
+    result.status === 'rejected' && result.reason instanceof ObjectStoreError
       ? result.reason.code
       : result,
   )

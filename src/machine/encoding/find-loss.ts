@@ -10,7 +10,7 @@ const OBJECTS_MAX = 2 ** 23
 /** To list the keys of a longer array is slow, and one that is used as a table is short. */
 const LISTED_LENGTH_MAX = 100
 
-export interface Loss {
+export interface EncodingLoss {
   /** Such as "the Cart at carts.7". */
   readonly what: string
   /** False if the copy has all data, and lacks only such things as an order or a hidden property. */
@@ -34,8 +34,8 @@ const GETTER = Symbol('getter')
 const ORDER = Symbol('order')
 
 /** Yields between steps. Returns the first loss that is refused, or else the first of all, or null. */
-export function* findLoss(state: object, decoded: object): Generator<void, Loss | null> {
-  let first: Loss | null = null
+export function* findLoss(state: object, decoded: object): Generator<void, EncodingLoss | null> {
+  let first: EncodingLoss | null = null
   const copies = new Map<unknown, unknown>()
   const root = [['', state, decoded] as const].values()
   const levels: Level[] = [{ original: {}, copy: {}, children: root, mayDiffer: false }]

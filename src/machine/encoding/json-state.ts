@@ -7,7 +7,7 @@
  * under which the object's prototype is stored.
  */
 import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
-import type { Loss } from './find-loss.ts'
+import type { EncodingLoss } from './find-loss.ts'
 import { isEntry, isGetter, leftOutOf, refusal } from './json-values.ts'
 import type { Path } from './json-values.ts'
 
@@ -55,7 +55,7 @@ interface Level {
  */
 export class JsonStateWriter {
   /** What a decoded copy will lack, as `findLoss` would name it. */
-  loss: Loss | null = null
+  loss: EncodingLoss | null = null
   sizeBytes = 0
   readonly #state: object
   /** The values that each step has met, in order. */

@@ -17,7 +17,7 @@ import type { VoterSet } from '../../quorum/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
 import type { NodeSecurity } from '../../security/node/index.ts'
 import { controllerOf, growPage, JOIN_KEY } from '../config/join.ts'
-import type { Member } from '../config/join.ts'
+import type { JoinEntry } from '../config/join.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import { ConfigError, RefusedByPeers } from '../config/config-error.ts'
 import { reportWhileWaiting, showVoter } from '../reports/waiting.ts'
@@ -107,10 +107,10 @@ async function findCluster(
 function askMembers(
   io: Io,
   { toControllers: security }: NodeSecurity,
-  members: readonly Member[],
+  members: readonly JoinEntry[],
 ): Promise<MemberReport[]> {
   const options = { ...io, security, clientId: 'highwater-join', timeoutMs: TIMEOUT_MS }
-  const ask = async (member: Member): Promise<MemberReport> => {
+  const ask = async (member: JoinEntry): Promise<MemberReport> => {
     let connection: NodeConnection | null = null
     try {
       connection = await NodeConnection.connect({ ...options, ...controllerOf(member) })
@@ -125,7 +125,7 @@ function askMembers(
   return Promise.all(members.map(ask))
 }
 
-async function readReport(connection: NodeConnection, member: Member): Promise<MemberReport> {
+async function readReport(connection: NodeConnection, member: JoinEntry): Promise<MemberReport> {
   const { errorCode, clusterId, controllerId } = await connection.send(
     DescribeClusterRequest,
     DescribeClusterResponse,

@@ -9,13 +9,13 @@
 import type { VoterSet } from '../../quorum/index.ts'
 import { showAddress } from '../config/host-port.ts'
 import { controllerOf, growPage, JOIN_KEY } from '../config/join.ts'
-import type { Member } from '../config/join.ts'
+import type { JoinEntry } from '../config/join.ts'
 
 /** What the controller of a member says. */
 export type MemberReport =
-  | { readonly member: Member; readonly clusterId: null; readonly failure: string }
+  | { readonly member: JoinEntry; readonly clusterId: null; readonly failure: string }
   | {
-      readonly member: Member
+      readonly member: JoinEntry
       readonly clusterId: string
       /** Null if it knows no leader. */
       readonly leaderId: number | null
@@ -84,7 +84,7 @@ export function knowsOtherVoters({ nodeId, voters }: Omit<StoredNode, 'clusterId
  */
 export function loneNodeProblem(
   { nodeId, clusterId, voters }: StoredNode,
-  members: readonly Member[],
+  members: readonly JoinEntry[],
   reports: readonly MemberReport[],
 ): string | null {
   const empty = 'To join the others, move its files away and start with an empty directory'

@@ -17,7 +17,7 @@ export const JOIN_KEY = 'cluster.join'
 export const growPage = (): string => manualPage('docs/operations/grow.md')
 
 /** One entry of `cluster.join`. */
-export interface Member extends HostPort {
+export interface JoinEntry extends HostPort {
   readonly id: number
 }
 
@@ -30,12 +30,12 @@ const PORT_MAX = 65_534
 const WILDCARDS: readonly string[] = ['', '0.0.0.0', '::']
 
 /** Where the member's controller listens. */
-export function controllerOf({ host, port }: Member): HostPort {
+export function controllerOf({ host, port }: JoinEntry): HostPort {
   return { host, port: port + 1 }
 }
 
 /** Reads `[id@]host[:port],...`. An entry without an id has its position, from 1. Throws ConfigError. */
-export function readMembers(properties: Properties): Member[] {
+export function readMembers(properties: Properties): JoinEntry[] {
   const text = properties.get(JOIN_KEY)?.trim() ?? ''
   const members = (text === '' ? [] : text.split(',')).map((entry, index) => {
     const [, id, ipv6, name, port] = ENTRY.exec(entry.trim()) ?? []
@@ -87,7 +87,7 @@ export function withJoinSettings(given: Properties): Map<string, string> {
   return properties
 }
 
-function ownMember(members: readonly Member[], given: Properties): Member {
+function ownMember(members: readonly JoinEntry[], given: Properties): JoinEntry {
   const id = (given.get('node.id') ?? given.get('broker.id'))?.trim()
   const own = members.find((member) => String(member.id) === id)
   if (own !== undefined) return own
@@ -102,7 +102,7 @@ function ownMember(members: readonly Member[], given: Properties): Member {
 function addControllerListener(
   properties: Map<string, string>,
   { listeners, interBrokerName, controllerNames: [name], protocols }: ListenerPlan,
-  own: Member,
+  own: JoinEntry,
 ): void {
   const model = listeners.find((it) => it.name === interBrokerName)
   if (name === undefined || model === undefined || listeners.some((it) => it.name === name)) return
@@ -160,7 +160,7 @@ export function findDerivedListener(
 }
 
 /** A node that ran alone often has listeners that only its own machine can use. */
-function checkReachable(properties: Properties, own: Member): void {
+function checkReachable(properties: Properties, own: JoinEntry): void {
   const plan = planOf(properties)
   const remedyFor = (listener: Listener): string => {
     if (!isLoopback(listener.host) || isLoopback(own.host)) return 'Give it a fixed port'

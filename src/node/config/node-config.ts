@@ -11,7 +11,7 @@ import { authorizerProblem } from '../../security/acls/index.ts'
 import type { DerivedListener } from '../../security/node/index.ts'
 import type { ServerSettings } from '../../server/index.ts'
 import { findDerivedListener, JOIN_KEY, readMembers } from './join.ts'
-import type { Member } from './join.ts'
+import type { JoinEntry } from './join.ts'
 import { absolute, cordonProblem } from './log-dirs.ts'
 import { settingsOfUsers } from './bitnami-users.ts'
 import { allProperties, ConfigError, mergeProperties, variablesOf } from './server-properties.ts'
@@ -46,7 +46,7 @@ export interface NodeConfig {
    */
   readonly standsAlone: boolean
   /** `cluster.join`; empty without it. */
-  readonly members: readonly Member[]
+  readonly members: readonly JoinEntry[]
   /** `process.roles`; a node that stands alone has both. */
   readonly isBroker: boolean
   readonly isController: boolean

@@ -21,13 +21,16 @@ export interface Acknowledgement {
   readonly type: number
 }
 
-export interface Refusal {
+export interface ShareRequestRefusal {
   readonly errorCode: number
   /** Null: the code says it all. */
   readonly errorMessage: string | null
 }
 
-export function refusal(errorCode: number, errorMessage: string | null = null): Refusal {
+export function refusal(
+  errorCode: number,
+  errorMessage: string | null = null,
+): ShareRequestRefusal {
   return { errorCode, errorMessage }
 }
 
@@ -40,7 +43,7 @@ export function refusal(errorCode: number, errorMessage: string | null = null): 
 export function parseAcknowledgements(
   batches: readonly AcknowledgementBatch[],
   mayRenew: boolean,
-): Acknowledgement[] | Refusal {
+): Acknowledgement[] | ShareRequestRefusal {
   const parsed: Acknowledgement[] = []
   for (const batch of batches) {
     const { firstOffset, lastOffset, acknowledgeTypes } = batch

@@ -14,7 +14,7 @@ import type { LeadingNode } from '../lookup.ts'
 import { PEER_TIMEOUT_MS, PeerCalls } from '../peer-calls.ts'
 import type { BatchedApi, ConnectTo } from '../peer-calls.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Refusal } from './acknowledgements.ts'
+import type { ShareRequestRefusal } from './acknowledgements.ts'
 
 const COMMIT_TIMEOUT_MS = 5_000
 const CONSENT = 'errors.deadletterqueue.group.enable'
@@ -40,7 +40,7 @@ interface AddressedBatch extends Address {
 export class DeadLetterProducer {
   readonly #node: LeadingNode
   readonly #ensureTopic: EnsureTopic
-  readonly #peers: PeerCalls<AddressedBatch, string, Refusal>
+  readonly #peers: PeerCalls<AddressedBatch, string, ShareRequestRefusal>
 
   constructor(node: LeadingNode, ensureTopic: EnsureTopic, connectTo: ConnectTo) {
     this.#node = node
@@ -93,7 +93,7 @@ export class DeadLetterProducer {
     this.#peers.close()
   }
 
-  #append(addressed: AddressedBatch): Refusal | Promise<Refusal> {
+  #append(addressed: AddressedBatch): ShareRequestRefusal | Promise<ShareRequestRefusal> {
     const { topicId, index, batch } = addressed
     const { clock } = this.#node.io
     const partition = findWritable(this.#node, { topicId }, index)
@@ -117,7 +117,7 @@ export class DeadLetterProducer {
   }
 }
 
-const produceApi: BatchedApi<AddressedBatch, string, Refusal> = {
+const produceApi: BatchedApi<AddressedBatch, string, ShareRequestRefusal> = {
   keyOf: ({ name, index }) => partitionName(name, index),
   async send(connection, batches) {
     const topics = [...Map.groupBy(batches, ({ topicId }) => topicId)]

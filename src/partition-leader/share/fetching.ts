@@ -13,7 +13,7 @@ import type { Decoded } from '../../wire/index.ts'
 import { findPartition } from '../lookup.ts'
 import type { LeadingNode, TopicAuthorizer } from '../lookup.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Refusal } from './acknowledgements.ts'
+import type { ShareRequestRefusal } from './acknowledgements.ts'
 import { NOT_LEADER } from './environment.ts'
 import { READ_BYTES_MAX } from './log-reader.ts'
 import type { AcquiredRange, AcquireRequest } from './selection.ts'
@@ -50,7 +50,7 @@ export interface Caller {
 }
 
 export interface Fetched extends PartitionRef {
-  readonly fetchError?: Refusal
+  readonly fetchError?: ShareRequestRefusal
   readonly records?: Buffer
   readonly ranges?: readonly AcquiredRange[]
 }
@@ -282,7 +282,7 @@ export class Fetching {
     return { memberId, recordsMax, isExact, rangeRecords, bytesMax, isFirst }
   }
 
-  #refuse(place: SessionPartition, fetchError: Refusal, isUrgent: boolean): null {
+  #refuse(place: SessionPartition, fetchError: ShareRequestRefusal, isUrgent: boolean): null {
     if (this.#results.get(place.key)?.records !== undefined) return null
     this.#results.set(place.key, { ...place, fetchError })
     this.#isUrgent ||= isUrgent

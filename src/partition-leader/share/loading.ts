@@ -5,7 +5,7 @@ import { LogError } from '../../log/index.ts'
 import { groupSettings, shareOffsetReset } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Refusal } from './acknowledgements.ts'
+import type { ShareRequestRefusal } from './acknowledgements.ts'
 import { isLed, isSourceOfJobQueue, nameOf, NOT_LEADER } from './environment.ts'
 import type { LedShare, ShareEnv } from './environment.ts'
 import type { StoredState } from './window.ts'
@@ -23,7 +23,10 @@ export interface LoadedState extends StoredState {
  * Java's consumer throws at COORDINATOR_NOT_AVAILABLE, which Apache Kafka sends. A missing
  * state is worth a retry too, since the group's coordinator makes a lost one again.
  */
-export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedState | Refusal> {
+export async function loadState(
+  env: ShareEnv,
+  led: LedShare,
+): Promise<LoadedState | ShareRequestRefusal> {
   const askedMs = env.node.io.clock.monotonicMs()
   const stored = await env.states.read({ ...led.key, leaderEpoch: led.leader.epoch })
   const { errorCode, stateEpoch, stateBatches, startOffset: storedStart } = stored

@@ -6,7 +6,7 @@ import { INT32_MAX, partitionKey } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Refusal } from './acknowledgements.ts'
+import type { ShareRequestRefusal } from './acknowledgements.ts'
 
 export const OPENING_EPOCH = 0
 export const CLOSING_EPOCH = -1
@@ -14,7 +14,7 @@ export const CLOSING_EPOCH = -1
 export const SESSION_PARTITIONS_MAX = 10_000
 const NODE_PARTITIONS_MAX = 500_000
 
-export interface Member {
+export interface SessionMember {
   readonly groupId: string
   readonly memberId: string
 }
@@ -31,7 +31,7 @@ export interface SessionPartition extends PartitionRef {
   readonly addedMs: number
 }
 
-export interface ShareSession extends Member {
+export interface ShareSession extends SessionMember {
   /** The partition that was served longest ago comes first. */
   readonly partitions: Map<string, SessionPartition>
   epoch: number
@@ -46,11 +46,11 @@ export function partitionRef(topicId: Uuid, index: number): PartitionRef {
 
 export class ShareSessions {
   readonly #sessions = new Map<string, ShareSession>()
-  readonly #onEnd: (member: Member) => void
+  readonly #onEnd: (member: SessionMember) => void
   #partitionCount = 0
 
   /** @param onEnd releases the records of a member whose session has ended */
-  constructor(onEnd: (member: Member) => void) {
+  constructor(onEnd: (member: SessionMember) => void) {
     this.#onEnd = onEnd
   }
 
@@ -68,10 +68,10 @@ export class ShareSessions {
    * @param onDisconnect registers a handler for the end of the connection
    */
   open(
-    member: Member,
+    member: SessionMember,
     sessionsMax: number,
     onDisconnect: (handler: () => void) => () => void,
-  ): ShareSession | Refusal {
+  ): ShareSession | ShareRequestRefusal {
     const key = keyOf(member)
     const former = this.#sessions.get(key)
     if (former !== undefined) this.#remove(former)
@@ -92,7 +92,7 @@ export class ShareSessions {
   }
 
   /** Checks the epoch of a request that does not open its session, and moves on to the next. */
-  resume(member: Member, epoch: number): ShareSession | Refusal {
+  resume(member: SessionMember, epoch: number): ShareSession | ShareRequestRefusal {
     if (epoch === OPENING_EPOCH) {
       const message = 'Cannot open a share session with ShareAcknowledge: use ShareFetch'
       return refusal(errorCodes.INVALID_SHARE_SESSION_EPOCH, message)
@@ -114,7 +114,7 @@ export class ShareSessions {
     added: readonly PartitionRef[],
     forgotten: readonly PartitionRef[],
     nowMs: number,
-  ): Refusal | null {
+  ): ShareRequestRefusal | null {
     const { partitions } = session
     const countBefore = partitions.size
     for (const { topicId, index, key } of added) {
@@ -148,6 +148,6 @@ export class ShareSessions {
   }
 }
 
-function keyOf({ groupId, memberId }: Member): string {
+function keyOf({ groupId, memberId }: SessionMember): string {
   return `${memberId.length}:${memberId}${groupId}`
 }

@@ -12,14 +12,14 @@ import type { Decoded } from '../../wire/index.ts'
 import { findPartition, withPartition } from '../lookup.ts'
 import type { LeadingNode } from '../lookup.ts'
 import { parseAcknowledgements, refusal } from './acknowledgements.ts'
-import type { AcknowledgementBatch, Refusal } from './acknowledgements.ts'
+import type { AcknowledgementBatch, ShareRequestRefusal } from './acknowledgements.ts'
 import type { ShareCounts, SharePartitionStats } from './census.ts'
 import { NOT_LEADER } from './environment.ts'
 import type { ShareEnv } from './environment.ts'
 import { Fetching, RECORD_LIMIT } from './fetching.ts'
 import type { Caller, Fetched } from './fetching.ts'
 import { CLOSING_EPOCH, OPENING_EPOCH, partitionRef, ShareSessions } from './sessions.ts'
-import type { Member, PartitionRef, ShareSession } from './sessions.ts'
+import type { SessionMember, PartitionRef, ShareSession } from './sessions.ts'
 import { SharePartitions } from './share-partitions.ts'
 
 type FetchRequest = Decoded<typeof ShareFetchRequest>
@@ -34,7 +34,7 @@ const NO_LOCKS = refusal(
 /** What one partition gets in an answer. */
 export interface SharePartitionResponse extends Fetched {
   /** Why its acknowledgements failed. */
-  readonly acknowledgeError?: Refusal | undefined
+  readonly acknowledgeError?: ShareRequestRefusal | undefined
 }
 
 interface Named extends PartitionRef {
@@ -119,7 +119,10 @@ export class SharePartitionManager {
   }
 
   /** Acknowledges, then acquires. Resolves when the acknowledgements are committed or have failed. */
-  async fetch(request: FetchRequest, caller: Caller): Promise<SharePartitionResponse[] | Refusal> {
+  async fetch(
+    request: FetchRequest,
+    caller: Caller,
+  ): Promise<SharePartitionResponse[] | ShareRequestRefusal> {
     const named = namedIn(request)
     const acknowledging = named.filter(({ batches }) => batches.length > 0)
     const member = this.#memberOf(request, problemOf(request, acknowledging.length > 0))
@@ -153,7 +156,7 @@ export class SharePartitionManager {
   async acknowledge(
     request: AcknowledgeRequest,
     caller: Caller,
-  ): Promise<SharePartitionResponse[] | Refusal> {
+  ): Promise<SharePartitionResponse[] | ShareRequestRefusal> {
     const member = this.#memberOf(request, null)
     if ('errorCode' in member) return member
     const session = this.#sessions.resume(member, request.shareSessionEpoch)
@@ -162,12 +165,15 @@ export class SharePartitionManager {
   }
 
   /** @param problem what else is wrong with the request's form, if anything */
-  #memberOf({ groupId, memberId }: AcknowledgeRequest, problem: string | null): Member | Refusal {
+  #memberOf(
+    { groupId, memberId }: AcknowledgeRequest,
+    problem: string | null,
+  ): SessionMember | ShareRequestRefusal {
     if (this.#node.image().features.level(SHARE_VERSION) < 1) {
       const message = `Cannot serve share groups: the cluster's feature ${SHARE_VERSION} is 0, needed is 1`
       return refusal(errorCodes.UNSUPPORTED_VERSION, message)
     }
-    const invalid = (why: string): Refusal =>
+    const invalid = (why: string): ShareRequestRefusal =>
       refusal(errorCodes.INVALID_REQUEST, `Cannot serve the request: ${why}`)
     if (!groupId) return invalid('it has no group id')
     if (!memberId || memberId.length > MEMBER_ID_LENGTH_MAX) {
@@ -177,11 +183,11 @@ export class SharePartitionManager {
   }
 
   #sessionFor(
-    member: Member,
+    member: SessionMember,
     { shareSessionEpoch, forgottenTopicsData }: FetchRequest,
     named: readonly Named[],
     { onDisconnect }: Caller,
-  ): ShareSession | Refusal {
+  ): ShareSession | ShareRequestRefusal {
     const sessions = this.#sessions
     const sessionsMax = this.#node.brokerSettings().get('group.share.max.share.sessions')
     const session =
@@ -211,11 +217,11 @@ export class SharePartitionManager {
   }
 
   #acknowledgeOne(
-    { groupId, memberId }: Member,
+    { groupId, memberId }: SessionMember,
     named: Named,
     mayRenew: boolean,
     { authorizeTopic }: Caller,
-  ): Refusal | null | Promise<Refusal | null> {
+  ): ShareRequestRefusal | null | Promise<ShareRequestRefusal | null> {
     const found = findPartition(this.#node, named, named.index, authorizeTopic)
     if (typeof found === 'number') return refusal(found)
     const acknowledgements = parseAcknowledgements(named.batches, mayRenew)

@@ -8,7 +8,7 @@ import { assert } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Acknowledgement, Refusal } from './acknowledgements.ts'
+import type { Acknowledgement, ShareRequestRefusal } from './acknowledgements.ts'
 import type { SharePartitionStats, ShareCounts } from './census.ts'
 import { DeadLetters } from './dead-letters.ts'
 import type { LedShare, ShareEnv } from './environment.ts'
@@ -155,7 +155,7 @@ export class SharePartitionDriver {
   async acquire(
     wanted: AcquireRequest,
     isWanted: () => boolean,
-  ): Promise<Delivery | Refusal | number | null> {
+  ): Promise<Delivery | ShareRequestRefusal | number | null> {
     assert(!this.#isReading, 'Cannot read for two fetches at once: they would find the same')
     const window = this.#window
     const place = { offset: window.nextOffset, visibleEnd: this.#visibleEnd }
@@ -201,7 +201,7 @@ export class SharePartitionDriver {
   acknowledge(
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
-  ): Promise<Refusal | null> {
+  ): Promise<ShareRequestRefusal | null> {
     const refused = this.#window.acknowledge(memberId, acknowledgements, this.rules, this.#nowMs)
     if (refused !== null) return Promise.resolve(refused)
     this.#changed()
@@ -321,7 +321,7 @@ export class SharePartitionDriver {
     this.#changed()
   }
 
-  #written({ errorCode, errorMessage }: Refusal): void {
+  #written({ errorCode, errorMessage }: ShareRequestRefusal): void {
     if (this.#isClosed) return
     if (FENCES.has(errorCode)) return this.#events.lost()
     if (errorCode !== 0) {

@@ -5,7 +5,7 @@ import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Refusal } from './acknowledgements.ts'
+import type { ShareRequestRefusal } from './acknowledgements.ts'
 import { addCounts, noCounts } from './census.ts'
 import type { ShareCounts } from './census.ts'
 import { isLed, nameOf } from './environment.ts'
@@ -25,7 +25,7 @@ export class SharePartition {
   /** Waiting fetches, the oldest first. They are called when it is worth looking again. */
   readonly watchers = new Set<() => void>()
   driver: SharePartitionDriver | null = null
-  failure: Refusal | null = null
+  failure: ShareRequestRefusal | null = null
   usedMs = 0
   readonly #env: ShareEnv
   readonly #onClosed: () => void
@@ -65,7 +65,7 @@ export class SharePartition {
   }
 
   /** Refuses fetches for a moment. The next one then begins again with what is stored. */
-  #fail(failure: Refusal): void {
+  #fail(failure: ShareRequestRefusal): void {
     this.failure = failure
     this.driver?.close()
     this.#env.node.io.clock.after(FAILURE_MS, () => this.close())

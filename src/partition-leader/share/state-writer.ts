@@ -8,7 +8,7 @@ import { sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
-import type { Refusal } from './acknowledgements.ts'
+import type { ShareRequestRefusal } from './acknowledgements.ts'
 import type { LedShare } from './environment.ts'
 import type { ShareWindow } from './window.ts'
 
@@ -22,14 +22,14 @@ export interface StateWriterOptions {
   readonly clock: Clock
   readonly contain: LedShare['contain']
   /** Resolves with the share coordinator's answer. */
-  write(changes: ReturnType<ShareWindow['changesSince']>): Promise<Refusal>
+  write(changes: ReturnType<ShareWindow['changesSince']>): Promise<ShareRequestRefusal>
   /** Is called after each write, before those who wait for it hear of it. */
-  onAnswer(answer: Refusal): void
+  onAnswer(answer: ShareRequestRefusal): void
 }
 
 interface Waiter {
   readonly version: number
-  readonly resolve: (refused: Refusal | null) => void
+  readonly resolve: (refused: ShareRequestRefusal | null) => void
 }
 
 export class StateWriter {
@@ -45,7 +45,7 @@ export class StateWriter {
   #sentVersion: number
   #failureCount = 0
   #isRunning = false
-  #closure: Refusal | null = null
+  #closure: ShareRequestRefusal | null = null
 
   /** @param storedStart negative if the coordinator has none yet, which makes a write due */
   constructor(window: ShareWindow, storedStart: number, options: StateWriterOptions) {
@@ -78,13 +78,13 @@ export class StateWriter {
   }
 
   /** Resolves with null once the present state is committed. After a refusal, it may still be. */
-  stored(): Promise<Refusal | null> {
+  stored(): Promise<ShareRequestRefusal | null> {
     if (this.#closure !== null || this.isPersisted) return Promise.resolve(this.#closure)
     this.follow()
     return new Promise((resolve) => this.#waiters.push({ version: this.#window.version, resolve }))
   }
 
-  close(refused: Refusal): void {
+  close(refused: ShareRequestRefusal): void {
     this.#closure ??= refused
     this.#answer(Infinity, refused)
   }
@@ -111,7 +111,7 @@ export class StateWriter {
     this.#isRunning = false
   }
 
-  #answer(versionMax: number, refused: Refusal | null): void {
+  #answer(versionMax: number, refused: ShareRequestRefusal | null): void {
     const waiters = this.#waiters
     this.#waiters = waiters.filter(({ version }) => version > versionMax)
     for (const { version, resolve } of waiters) if (version <= versionMax) resolve(refused)

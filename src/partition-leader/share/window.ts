@@ -10,7 +10,7 @@ import { assert, INT32_MAX } from '../../base/index.ts'
 import type { StateBatch } from '../../coordinator-records/share-state/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { ACCEPT, GAP, refusal, REJECT, RELEASE, RENEW } from './acknowledgements.ts'
-import type { Acknowledgement, Refusal } from './acknowledgements.ts'
+import type { Acknowledgement, ShareRequestRefusal } from './acknowledgements.ts'
 import type { LogBatch } from './batches.ts'
 import { noCounts } from './census.ts'
 import type { WindowCensus } from './census.ts'
@@ -181,8 +181,8 @@ export class ShareWindow {
     acknowledgements: readonly Acknowledgement[],
     rules: ShareRules,
     nowMs: number,
-  ): Refusal | null {
-    let refused: Refusal | null = null
+  ): ShareRequestRefusal | null {
+    let refused: ShareRequestRefusal | null = null
     for (const one of acknowledgements) refused ??= this.#check(memberId, one, rules)
     for (const { first, end, type } of refused === null ? acknowledgements : []) {
       for (const run of this.#runs.within(first, end))
@@ -276,9 +276,9 @@ export class ShareWindow {
     this.#runs.checkInvariants()
   }
 
-  #check(memberId: string, one: Acknowledgement, rules: ShareRules): Refusal | null {
+  #check(memberId: string, one: Acknowledgement, rules: ShareRules): ShareRequestRefusal | null {
     const { first, end, type } = one
-    const refuse = (errorCode: number, problem: string): Refusal =>
+    const refuse = (errorCode: number, problem: string): ShareRequestRefusal =>
       refusal(errorCode, `Cannot acknowledge offsets ${first} to ${end - 1}: ${problem}`)
     if (end > this.#runs.end) {
       return refuse(errorCodes.INVALID_REQUEST, `none from ${this.#runs.end} on was acquired`)

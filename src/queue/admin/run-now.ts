@@ -17,7 +17,7 @@ import { DUE_NOW_MAX } from '../state/shared-state.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
 import { formatPlace } from '../storage/job-record.ts'
-import type { JobRecord, Place } from '../storage/job-record.ts'
+import type { JobRecord, JobLocation } from '../storage/job-record.ts'
 import { JobStore } from '../storage/job-store.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { moveDelayedJobs } from '../worker/delay-mover.ts'
@@ -125,7 +125,7 @@ export class EarlyRun {
       })
       await client.sleep(pauseMs)
       const levels = await withRetries(client, () => findBacklogs(client, shared.layout, 'delayed'))
-      const isInLevel = ({ partition, offset }: Place): boolean =>
+      const isInLevel = ({ partition, offset }: JobLocation): boolean =>
         levels.some(
           (it) =>
             partitionName(it.topicUuid, it.partition) === partition &&

@@ -3,7 +3,7 @@
  * partition. A job is cancelled if its record lies below a mark, or if the record in which the job
  * began to wait does.
  */
-import type { JobRecord, Place } from '../storage/job-record.ts'
+import type { JobRecord, JobLocation } from '../storage/job-record.ts'
 import type { QueueState } from './machine.ts'
 import { rowOfJob } from './rows.ts'
 import type { RowState } from './rows.ts'
@@ -44,7 +44,7 @@ export function wasRunning(state: Readonly<RowState> | null, job: JobRecord): bo
 }
 
 /** If `fromEpoch` is NaN, the offset decides. */
-function wasAcquired({ from, fromEpoch }: Mark, place: Place | undefined): boolean {
+function wasAcquired({ from, fromEpoch }: Mark, place: JobLocation | undefined): boolean {
   return place !== undefined && (place.leaderEpoch - fromEpoch || place.offset - from) < 0
 }
 
@@ -60,7 +60,7 @@ export function countMarkedAfter(state: Readonly<RowState> | null, job: JobRecor
   return Math.max(0, ...marksOver(state, job.place).map(({ end }) => end - offset - 1))
 }
 
-function marksOver(state: State, place: Place | undefined): Mark[] {
+function marksOver(state: State, place: JobLocation | undefined): Mark[] {
   if (place === undefined) return []
   const marks = marksOf(state).get(place.partition)
   // So the number of marks does not slow the jobs that come after them.

@@ -31,12 +31,12 @@ export interface JobRecord {
   /** Only in a retried dead letter, which has a new claim: see {@link addedMsOf}. */
   readonly addedMs?: number
   /** Where this record lies in the queue's own topics. */
-  readonly place?: Place | undefined
+  readonly place?: JobLocation | undefined
   /** The job's first record since it was added or last started. Its copies keep this place. */
-  readonly firstPlace?: Place | undefined
+  readonly firstPlace?: JobLocation | undefined
 }
 
-export interface Place {
+export interface JobLocation {
   /** The topic's id and the index. */
   readonly partition: string
   readonly leaderEpoch: number
@@ -99,7 +99,7 @@ export function newJob(id: string, value: Buffer | null, dueMs = 0): JobRecord {
   return { id, key: null, value, headers: [], attempts: 0, interruptions: 0, dueMs, claim: null }
 }
 
-export function withPlace(job: JobRecord, place: Place): JobRecord {
+export function withPlace(job: JobRecord, place: JobLocation): JobRecord {
   return { ...job, place, firstPlace: job.firstPlace ?? place }
 }
 
@@ -323,11 +323,11 @@ function parseClaim(text: string | null, id: string): DedupClaim | null {
 }
 
 /** No other record ever has this text, even after a log has lost its end. */
-export function formatPlace({ partition, leaderEpoch, offset }: Place): string {
+export function formatPlace({ partition, leaderEpoch, offset }: JobLocation): string {
   return `${partition} ${leaderEpoch} ${offset}`
 }
 
-function parsePlace(text: string | null): Place | null {
+function parsePlace(text: string | null): JobLocation | null {
   const match = text === null ? null : /^(\S{1,40}) (\d{1,10}) (\d{1,15})$/.exec(text)
   if (match === null) return null
   const [, partition = '', leaderEpoch, offset] = match

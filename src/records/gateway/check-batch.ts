@@ -7,7 +7,7 @@
  * transit then gets CORRUPT_MESSAGE, and the client sends it again.
  */
 import { crc32c } from '../../base/index.ts'
-import type { BatchValidationConfig, Refusal } from './check-rules.ts'
+import type { BatchValidationConfig, BatchRefusal } from './check-rules.ts'
 import {
   AT,
   BATCH_HEADER_SIZE,
@@ -22,7 +22,7 @@ import { PRODUCED_RECORDS_MAX } from '../limits.ts'
 import { refuse } from './refusal.ts'
 
 /** Requires exactly one complete batch of format 2, with base offset 0 and an allowed size. */
-export function checkFrame(records: Buffer, rules: BatchValidationConfig): Refusal | null {
+export function checkFrame(records: Buffer, rules: BatchValidationConfig): BatchRefusal | null {
   if (records.length === 0) return refuse('invalidRecord', 'Cannot append: found no record batch')
   if (records.length > AT.magic && records.readInt8(AT.magic) !== MAGIC) {
     const magic = records.readInt8(AT.magic)
@@ -36,7 +36,7 @@ export function checkFrame(records: Buffer, rules: BatchValidationConfig): Refus
   return checkSize(records.length, rules)
 }
 
-function lengthProblem(records: Buffer): Refusal | null {
+function lengthProblem(records: Buffer): BatchRefusal | null {
   if (records.length < BATCH_HEADER_SIZE) {
     return refuse(
       'corrupt',
@@ -62,7 +62,7 @@ function lengthProblem(records: Buffer): Refusal | null {
 /**
  * Enforces `max.message.bytes` and `segment.bytes`. The gateway calls it again for a rebuilt batch.
  */
-export function checkSize(sizeBytes: number, rules: BatchValidationConfig): Refusal | null {
+export function checkSize(sizeBytes: number, rules: BatchValidationConfig): BatchRefusal | null {
   if (sizeBytes > rules.maxMessageBytes) {
     return refuse(
       'messageTooLarge',
@@ -78,7 +78,7 @@ export function checkSize(sizeBytes: number, rules: BatchValidationConfig): Refu
   return null
 }
 
-export function checkCrc(records: Buffer): Refusal | null {
+export function checkCrc(records: Buffer): BatchRefusal | null {
   const found = crc32c(records, AT.attributes, records.length)
   const wanted = records.readUInt32BE(AT.crc)
   if (found === wanted) return null
@@ -86,11 +86,14 @@ export function checkCrc(records: Buffer): Refusal | null {
 }
 
 /** Checks that a client may send this header. The caller has verified the CRC. */
-export function checkHeader(header: BatchHeader, rules: BatchValidationConfig): Refusal | null {
+export function checkHeader(
+  header: BatchHeader,
+  rules: BatchValidationConfig,
+): BatchRefusal | null {
   return checkCodec(header, rules) ?? checkCounts(header) ?? checkOrigin(header)
 }
 
-function checkCodec(header: BatchHeader, rules: BatchValidationConfig): Refusal | null {
+function checkCodec(header: BatchHeader, rules: BatchValidationConfig): BatchRefusal | null {
   const codec = codecOf(header)
   if (codec === null) {
     const id = header.attributes & 0x07
@@ -102,7 +105,7 @@ function checkCodec(header: BatchHeader, rules: BatchValidationConfig): Refusal 
   return null
 }
 
-function checkCounts(header: BatchHeader): Refusal | null {
+function checkCounts(header: BatchHeader): BatchRefusal | null {
   const { recordCount, lastOffsetDelta } = header
   if (lastOffsetDelta < 0 || recordCount !== lastOffsetDelta + 1) {
     return refuse(
@@ -117,7 +120,7 @@ function checkCounts(header: BatchHeader): Refusal | null {
   )
 }
 
-function checkOrigin(header: BatchHeader): Refusal | null {
+function checkOrigin(header: BatchHeader): BatchRefusal | null {
   if (isControl(header)) {
     return refuse('invalidRecord', 'Cannot append: clients may not write control records')
   }

@@ -2,7 +2,12 @@
  * Checks each record of a produced batch (Kafka's DefaultRecord.readFrom and
  * LogValidator.validateRecord).
  */
-import type { BatchValidationConfig, RecordError, Refusal, BatchSummary } from './check-rules.ts'
+import type {
+  BatchValidationConfig,
+  RecordError,
+  BatchRefusal,
+  BatchSummary,
+} from './check-rules.ts'
 import { codecOf } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { RecordCursor } from '../encoding/record-cursor.ts'
@@ -64,7 +69,7 @@ export class RecordsCheck {
   }
 
   /** Walks over the uncompressed records, which fill `bytes` from `start` on. */
-  run(bytes: Buffer, start = 0): Refusal | null {
+  run(bytes: Buffer, start = 0): BatchRefusal | null {
     const { recordCount, baseTimestamp } = this.#header
     const { compacted } = this.#rules
     const newestMs = this.#newestMs
@@ -124,7 +129,7 @@ export class RecordsCheck {
     if (this.#errors.length < RECORD_ERRORS_MAX) this.#errors.push(error)
   }
 
-  #refusalOfRecords(): Refusal | null {
+  #refusalOfRecords(): BatchRefusal | null {
     if (this.#errors === null) return null
     const first = this.#errors[0] as RecordError
     const kind = this.#hasInvalidTimestamp ? 'invalidTimestamp' : 'invalidRecord'

@@ -49,7 +49,7 @@ export interface RecordError {
  * `unsupportedCompression` UNSUPPORTED_COMPRESSION_TYPE, `unsupportedFormat` INVALID_RECORD as well
  * (a batch of format 0 or 1; Produce 3 and later carries format 2 only).
  */
-export interface Refusal {
+export interface BatchRefusal {
   readonly kind:
     | 'corrupt'
     | 'invalidRecord'
@@ -75,7 +75,7 @@ export interface CheckedBatch {
 
 export type Checked =
   | { readonly ok: true; readonly batch: CheckedBatch; readonly decompressedBytes: number }
-  | { readonly ok: false; readonly refusal: Refusal; readonly decompressedBytes: number }
+  | { readonly ok: false; readonly refusal: BatchRefusal; readonly decompressedBytes: number }
 
 /**
  * What a topic's rules need to know of records that are sound and in order. It holds only numbers,

@@ -3,7 +3,7 @@ import { crc32c, INT64_MAX, writeInt64 } from '../../base/index.ts'
 import { buildBatch } from '../encoding/build.ts'
 import type { BatchOptions, RecordDraft } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
-import type { CheckedBatch, BatchValidationConfig, Refusal } from './check-rules.ts'
+import type { CheckedBatch, BatchValidationConfig, BatchRefusal } from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
 import { buildEndTransactionMarker } from '../encoding/control.ts'
 import { codecOf, isLogAppendTime } from '../batch/header.ts'
@@ -59,7 +59,7 @@ function batchAround(records: string, recordCount: number, codec: Codec = 'uncom
 function refusalOf(
   records: Buffer | null,
   rules: Partial<BatchValidationConfig> = {},
-): Refusal | null {
+): BatchRefusal | null {
   const checked = checkProduced(records, { ...defaults, ...rules })
   return checked.ok ? null : checked.refusal
 }
@@ -235,7 +235,10 @@ describe.each(codecs)('the records of a produced batch: %s', (codec) => {
   })
 
   it('checks timestamps against both limits', () => {
-    const at = (timestampMs: number, rules: Partial<BatchValidationConfig> = {}): Refusal | null =>
+    const at = (
+      timestampMs: number,
+      rules: Partial<BatchValidationConfig> = {},
+    ): BatchRefusal | null =>
       refusalOf(buildBatch([recordOf('a'), recordOf('b', { timestampMs })], { codec }), rules)
     expect(at(NOW + HOUR)).toBeNull()
     expect(at(NOW + HOUR + 1)).toMatchObject({

@@ -8,7 +8,7 @@ import type {
   Checked,
   CheckedBatch,
   BatchValidationConfig,
-  Refusal,
+  BatchRefusal,
   BatchSummary,
 } from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
@@ -22,7 +22,7 @@ import { producedLimitBytes, RENUMBERED_BYTES_MAX } from '../limits.ts'
 import { refuse } from './refusal.ts'
 
 /** An oversized batch must get MESSAGE_TOO_LARGE, because clients then split it and retry. */
-const REFUSAL_OF: Readonly<Record<RecordsErrorCode, Refusal['kind']>> = {
+const REFUSAL_OF: Readonly<Record<RecordsErrorCode, BatchRefusal['kind']>> = {
   RECORDS_TOO_LARGE: 'messageTooLarge',
   RECORDS_DAMAGED: 'invalidRecord',
   CODEC_UNAVAILABLE: 'unsupportedCompression',
@@ -78,7 +78,7 @@ function accepted(batch: CheckedBatch, decompressedBytes: number): Checked {
   return { ok: true, batch, decompressedBytes }
 }
 
-function refused(refusal: Refusal, decompressedBytes = 0): Checked {
+function refused(refusal: BatchRefusal, decompressedBytes = 0): Checked {
   return { ok: false, refusal, decompressedBytes }
 }
 
@@ -87,7 +87,7 @@ function decompressed(
   records: Buffer,
   codec: Codec,
   rules: BatchValidationConfig,
-): Buffer | Refusal {
+): Buffer | BatchRefusal {
   try {
     const limitBytes = producedLimitBytes(records.length, rules.maxMessageBytes)
     return decompressBriefly(codec, records.subarray(BATCH_HEADER_SIZE), limitBytes)
@@ -96,7 +96,7 @@ function decompressed(
   }
 }
 
-function refusalOf(error: unknown): Refusal {
+function refusalOf(error: unknown): BatchRefusal {
   if (!(error instanceof RecordsError)) throw error
   const advice =
     "; send smaller batches, or raise the topic's max.message.bytes to their uncompressed size"
@@ -111,7 +111,7 @@ function rebuild(
   wanted: Codec,
   check: RecordsCheck,
   rules: BatchValidationConfig,
-): Buffer | Refusal {
+): Buffer | BatchRefusal {
   if (!check.isInOrder && plain.length > RENUMBERED_BYTES_MAX) {
     const message = `Cannot append: the offsets of ${plain.length} bytes of records do not count 0, 1, 2 …`
     return refuse('invalidRecord', message)
@@ -152,7 +152,7 @@ function recompress(
   plain: Buffer,
   codec: Codec,
   rules: BatchValidationConfig,
-): Buffer | Refusal {
+): Buffer | BatchRefusal {
   try {
     return replaceRecords(records, codec, compress(codec, plain, rules.compressionLevel))
   } catch (error) {

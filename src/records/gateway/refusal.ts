@@ -1,10 +1,10 @@
-import type { RecordError, Refusal } from './check-rules.ts'
+import type { RecordError, BatchRefusal } from './check-rules.ts'
 
 /** Refuses a batch. `recordErrors` lists the records that caused the refusal, if any. */
 export function refuse(
-  kind: Refusal['kind'],
+  kind: BatchRefusal['kind'],
   message: string,
   recordErrors: readonly RecordError[] = [],
-): Refusal {
+): BatchRefusal {
   return { kind, message, recordErrors }
 }

@@ -1,5 +1,5 @@
 /** The type of a registry route, and the context in which a route handles a request. */
-import { notImplemented, Refusal } from '../errors.ts'
+import { notImplemented, RegistryRefusal } from '../errors.ts'
 import type { Examiner } from '../inspection/examiner.ts'
 import type { Operation } from '../../security/acls/index.ts'
 import type { Version } from '../store/records.ts'
@@ -56,7 +56,7 @@ export function page<T>({ query }: Call, items: readonly T[]): T[] {
   const [offset = 0, limit = 0] = ['offset', 'limit'].map((name) => {
     const text = query.get(name) || '0'
     if (/^-?\d+$/.test(text)) return Math.max(0, Number(text))
-    throw new Refusal('badRequest', `Cannot use ${name}=${text}: wanted a whole number`)
+    throw new RegistryRefusal('badRequest', `Cannot use ${name}=${text}: wanted a whole number`)
   })
   return items.slice(offset, limit === 0 ? undefined : offset + limit)
 }

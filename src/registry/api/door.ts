@@ -7,7 +7,7 @@ import type { HostRules, Users, HttpCaller } from '../../http/index.ts'
 import { isLoopback, LogLimiter, sleep } from '../../io/index.ts'
 import type { Io, PlainRequest } from '../../io/index.ts'
 import type { Authorizer } from '../../security/acls/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 
 export interface DoorOptions extends HostRules {
   readonly users: Users
@@ -44,22 +44,23 @@ export class Door {
     if (!isPrivate(peer) && (header !== null || !allowsAnonymous)) {
       const message =
         'The registry needs a login, and a login needs HTTPS: set schema.registry.listener=https://host:port'
-      throw new Refusal('forbidden', message)
+      throw new RegistryRefusal('forbidden', message)
     }
     const session = await logIn(users, header, peer)
     if (session === null || session === 'busy') {
       // A quick answer would allow quick guesses.
       await sleep(this.#clock, failureDelayMs)
-      if (session === 'busy') throw new Refusal('busy', 'Cannot check the login now: try again')
+      if (session === 'busy')
+        throw new RegistryRefusal('busy', 'Cannot check the login now: try again')
       const { host } = peer
       const message = `Refused a login to the schema registry from ${host}`
       this.#log.log('warn', 'registry.login_failed', message, { host }, host)
-      throw new Refusal('notLoggedIn', 'The credentials are wrong or have expired')
+      throw new RegistryRefusal('notLoggedIn', 'The credentials are wrong or have expired')
     }
     if (session.authMethod !== 'none' || allowsAnonymous) return httpCallerOf(session, authorizer)
     const message =
       "The cluster is secured: log in with a Kafka user's password, token or client certificate"
-    throw new Refusal('notLoggedIn', message)
+    throw new RegistryRefusal('notLoggedIn', message)
   }
 
   /**
@@ -71,7 +72,7 @@ export class Door {
     const origin = request.header('origin')
     // A web interface behind the same proxy sends its own origin.
     if (origin !== null && origin.replace(/^https?:\/\//, '') !== host) {
-      throw new Refusal('forbidden', `The web page at ${origin} may not use the registry`)
+      throw new RegistryRefusal('forbidden', `The web page at ${origin} may not use the registry`)
     }
     if (host === this.#goodHost) return
     const isBrowser = origin !== null || isFromBrowser((name) => request.header(name))
@@ -80,7 +81,8 @@ export class Door {
     const reason = URL.canParse(url)
       ? whyForeignHost(this.#options, new URL(url))
       : 'its Host header is invalid'
-    if (reason !== null) throw new Refusal('forbidden', `Cannot serve the request: ${reason}`)
+    if (reason !== null)
+      throw new RegistryRefusal('forbidden', `Cannot serve the request: ${reason}`)
     this.#goodHost = host
   }
 }

@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import { INT32_MAX } from '../../base/index.ts'
 import { MODES } from '../decisions/settings.ts'
 import type { Submission } from '../decisions/submission.ts'
-import { invalidSchema, notImplemented, Refusal } from '../errors.ts'
+import { invalidSchema, notImplemented, RegistryRefusal } from '../errors.ts'
 import { BODY_VALUES_MAX, DEPENDENCIES_MAX, SUBJECT_LENGTH_MAX } from '../limits.ts'
 import { metadataShape } from '../store/metadata.ts'
 import { LEVELS } from '../store/records.ts'
@@ -24,7 +24,7 @@ export function plainSubject(given: string): string {
 export function checkSubject(subject: string): void {
   const isReserved = ['', '*', '__GLOBAL', '__EMPTY'].includes(subject)
   if (!isReserved && subject.length <= SUBJECT_LENGTH_MAX && !/\p{Cc}/u.test(subject)) return
-  throw new Refusal(
+  throw new RegistryRefusal(
     'invalidSubject',
     `Cannot use the subject ${JSON.stringify(subject.slice(0, 100))}: wanted 1 to ${SUBJECT_LENGTH_MAX} characters without control characters, and not *, __GLOBAL or __EMPTY`,
   )
@@ -35,20 +35,20 @@ export function readVersion(text: string): number {
   const version = /^\d+$/.test(text) ? Number(text) : 0
   if (version >= 1 && version <= INT32_MAX) return version
   const message = `The specified version '${text}' is not a valid version id: wanted 1 to ${INT32_MAX}, or latest`
-  throw new Refusal('invalidVersion', message)
+  throw new RegistryRefusal('invalidVersion', message)
 }
 
 export function readJson(body: Buffer): unknown {
   if (body.length > BODY_VALUES_MAX && countValues(body) > BODY_VALUES_MAX) {
     const message = `The request is too large: allowed are ${BODY_VALUES_MAX} JSON values, of which the schema is one`
-    throw new Refusal('tooLarge', message)
+    throw new RegistryRefusal('tooLarge', message)
   }
   try {
     // The decoder drops a byte order mark.
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body))
   } catch (error) {
     const reason = body.length === 0 ? 'it is empty' : (error as Error).message
-    throw new Refusal('badRequest', `Cannot read the body as JSON: ${reason}`)
+    throw new RegistryRefusal('badRequest', `Cannot read the body as JSON: ${reason}`)
   }
 }
 
@@ -67,17 +67,17 @@ function countValues(json: Buffer): number {
   return count
 }
 
-function shaped<S extends v.GenericSchema>(shape: S, body: unknown, kind: Refusal['kind']) {
+function shaped<S extends v.GenericSchema>(shape: S, body: unknown, kind: RegistryRefusal['kind']) {
   const result = v.safeParse(shape, body, { abortEarly: true })
   if (result.success && !Array.isArray(body)) return result.output
   const [issue] = result.issues ?? []
   const path = issue && v.getDotPath(issue)
-  if (!path) throw new Refusal('badRequest', 'Cannot use the body: wanted a JSON object')
+  if (!path) throw new RegistryRefusal('badRequest', 'Cannot use the body: wanted a JSON object')
   const hint = path === 'schema' ? '. Send the text of the schema as one JSON string' : ''
   // Clients look for Confluent's words.
   const opening =
     path === 'compatibility' ? 'Invalid compatibility level' : `Cannot use the field '${path}'`
-  throw new Refusal(kind, `${opening}: ${issue.message.slice(0, 200)}${hint}`)
+  throw new RegistryRefusal(kind, `${opening}: ${issue.message.slice(0, 200)}${hint}`)
 }
 
 /** Confluent's registry takes a number or a boolean as a string too, as shell scripts and templates send it. */

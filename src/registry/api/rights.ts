@@ -2,7 +2,7 @@
 import { seesSubject, topicOfSubject } from '../../http/index.ts'
 import type { HttpCaller } from '../../http/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 
 export class Rights {
   readonly #visitor: HttpCaller | null
@@ -32,6 +32,6 @@ export class Rights {
         ? ['the whole registry', 'the cluster']
         : [`subject '${subject}'`, `the topic '${topicOfSubject(subject)}'`]
     const message = `${session?.principal} may not do this with ${what}: it needs ${operation} on ${resource}`
-    throw new Refusal('forbidden', message)
+    throw new RegistryRefusal('forbidden', message)
   }
 }

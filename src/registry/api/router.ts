@@ -1,6 +1,6 @@
 /** Finds the route of a request. Pure. */
 import manifest from '../../../package.json' with { type: 'json' }
-import { notImplemented, Refusal } from '../errors.ts'
+import { notImplemented, RegistryRefusal } from '../errors.ts'
 import type { Routes } from './call.ts'
 import { schemaRoutes } from './schema-routes.ts'
 import { settingRoutes } from './setting-routes.ts'
@@ -56,9 +56,10 @@ export function findRoute(method: string, path: string) {
   }
   const [, feature] = MISSING_FEATURES.find(([pattern]) => pattern.test(path)) ?? []
   if (feature !== undefined) throw notImplemented(feature)
-  if (fitting.length === 0) throw new Refusal('noRoute', `The registry has no route ${path}`)
+  if (fitting.length === 0)
+    throw new RegistryRefusal('noRoute', `The registry has no route ${path}`)
   const allowed = fitting.map((it) => it.method).join(', ')
-  throw new Refusal('wrongMethod', `Cannot ${method} ${path}: allowed are ${allowed}`)
+  throw new RegistryRefusal('wrongMethod', `Cannot ${method} ${path}: allowed are ${allowed}`)
 }
 
 function stepsOf(path: string): string[] {
@@ -69,6 +70,6 @@ function decode(step: string): string {
   try {
     return decodeURIComponent(step)
   } catch {
-    throw new Refusal('badRequest', `Cannot read '${step}' in the path: write % as %25`)
+    throw new RegistryRefusal('badRequest', `Cannot read '${step}' in the path: write % as %25`)
   }
 }

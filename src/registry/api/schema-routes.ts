@@ -1,6 +1,6 @@
 /** The routes under `/schemas`. Consumers depend on them, so a known id is served without a leader too. */
 import { ownConfig } from '../decisions/settings.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import type { Version } from '../store/records.ts'
 import { SCHEMA_TYPES } from '../store/schema.ts'
 import type { RegistryState } from '../store/state.ts'
@@ -76,7 +76,7 @@ interface Search {
 function byId(call: Call): Search {
   const name = call.param('id')
   if (!/^-?\d{1,10}$/.test(name))
-    throw new Refusal('noRoute', `Cannot use the id '${name}': wanted a number`)
+    throw new RegistryRefusal('noRoute', `Cannot use the id '${name}': wanted a number`)
   return { name, in: (state) => state.withId(Number(name)) }
 }
 
@@ -90,12 +90,12 @@ function findVisible(call: Call, state: RegistryState, search: Search): Version 
   const asked = askedSubject(call)
   const holders = search.in(state)
   const [first] = holders
-  if (first === undefined) throw new Refusal('noSchema', `Schema ${search.name} not found`)
+  if (first === undefined) throw new RegistryRefusal('noSchema', `Schema ${search.name} not found`)
   const own = holders.filter(({ subject }) => subject === asked).toReversed()
   const visible = [...own, ...holders].find(({ subject }) => call.rights.sees(subject))
   if (visible !== undefined) return { ...visible, schema: first.schema }
   const message = `Cannot show schema ${search.name}: that needs DESCRIBE on the topic of one of its subjects`
-  throw new Refusal('forbidden', message)
+  throw new RegistryRefusal('forbidden', message)
 }
 
 /** It filters nothing: clients send it to name a context. Throws Refusal for any but the default. */

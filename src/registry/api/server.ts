@@ -5,7 +5,7 @@
 import type { HttpCaller } from '../../http/index.ts'
 import { TimeSlice, LogLimiter } from '../../io/index.ts'
 import type { Io, PlainHandler, PlainRequest, PlainResponse } from '../../io/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { Examiner } from '../inspection/examiner.ts'
 import { Inspections } from '../inspection/inspector-driver.ts'
 import {
@@ -92,7 +92,8 @@ export class Registry {
       const answer = await this.#answer(request, await admit(), held)
       return this.#response(request, 200, await this.#bodyOf(answer))
     } catch (error) {
-      const { status, code, message, detail } = error instanceof Refusal ? error : this.#bug(error)
+      const { status, code, message, detail } =
+        error instanceof RegistryRefusal ? error : this.#bug(error)
       return this.#response(request, status, JSON.stringify({ error_code: code, message, detail }))
     } finally {
       this.#open.requestCount -= 1
@@ -124,7 +125,7 @@ export class Registry {
     const type = request.header('content-type') ?? MEDIA_TYPE
     if (!BODY_TYPES.test(type)) {
       const message = `Cannot read a body of type ${type}: send the header Content-Type: application/json`
-      throw new Refusal('wrongMediaType', message)
+      throw new RegistryRefusal('wrongMediaType', message)
     }
     const body = await request.readBody((sizeBytes) => {
       held.bodyBytes += sizeBytes
@@ -133,7 +134,10 @@ export class Registry {
     })
     if (body !== null) return readJson(body)
     if (held.bodyBytes <= BODY_BYTES_MAX) throw tooBusy()
-    throw new Refusal('tooLarge', `The request is too large: allowed are ${BODY_BYTES_MAX} bytes`)
+    throw new RegistryRefusal(
+      'tooLarge',
+      `The request is too large: allowed are ${BODY_BYTES_MAX} bytes`,
+    )
   }
 
   /** A list can hold every schema, so it is written over several turns of the event loop. */
@@ -149,7 +153,7 @@ export class Registry {
       sizeBytes += piece.length
       if (sizeBytes > LIST_BYTES_MAX) {
         const message = `The list has over ${LIST_BYTES_MAX} bytes: ask for parts, with offset and limit`
-        throw new Refusal('badRequest', message)
+        throw new RegistryRefusal('badRequest', message)
       }
       if (budget.isSpent()) await budget.yield()
     }
@@ -168,14 +172,14 @@ export class Registry {
     return { status, headers, body }
   }
 
-  #bug(error: unknown): Refusal {
+  #bug(error: unknown): RegistryRefusal {
     const { message, stack = '' } = error instanceof Error ? error : new Error(String(error))
     const line = `A bug has stopped a request to the schema registry: ${message}`
     this.#log.log('error', 'registry.request.failed', line, { stack })
-    return new Refusal('bug', "The request has failed: see the node's log")
+    return new RegistryRefusal('bug', "The request has failed: see the node's log")
   }
 }
 
-function tooBusy(): Refusal {
-  return new Refusal('busy', 'The registry has too many open requests: try again')
+function tooBusy(): RegistryRefusal {
+  return new RegistryRefusal('busy', 'The registry has too many open requests: try again')
 }

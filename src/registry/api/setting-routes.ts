@@ -10,7 +10,7 @@ import {
   ownMode,
   setConfig,
 } from '../decisions/settings.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { flag } from './call.ts'
 import type { Call, Routes } from './call.ts'
 import { checkSubject, plainSubject, readConfig, readMode } from './input.ts'
@@ -21,7 +21,10 @@ const general: Routes = {
     const state = await call.current()
     const config = (flag(call, 'defaultToGlobal') ? configInScope : ownConfig)(state, subject)
     if (config !== undefined) return config
-    throw new Refusal('noOwnConfig', `Subject '${subject}' has no compatibility level of its own`)
+    throw new RegistryRefusal(
+      'noOwnConfig',
+      `Subject '${subject}' has no compatibility level of its own`,
+    )
   },
 
   async 'PUT /config'(call) {
@@ -44,7 +47,7 @@ const general: Routes = {
     const state = await call.current()
     const mode = (flag(call, 'defaultToGlobal') ? modeInScope : ownMode)(state, subject)
     if (mode !== undefined) return { mode }
-    throw new Refusal('noOwnMode', `Subject '${subject}' has no mode of its own`)
+    throw new RegistryRefusal('noOwnMode', `Subject '${subject}' has no mode of its own`)
   },
 
   async 'PUT /mode'(call) {

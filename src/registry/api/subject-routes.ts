@@ -6,7 +6,7 @@ import { checkNew, register } from '../decisions/registration.ts'
 import { configInScope } from '../decisions/settings.ts'
 import { lookUp, metadataFor, readCandidate } from '../decisions/submission.ts'
 import type { Submission } from '../decisions/submission.ts'
-import { notImplemented, Refusal, schemaNotFound } from '../errors.ts'
+import { notImplemented, RegistryRefusal, schemaNotFound } from '../errors.ts'
 import { propertyOf } from '../store/metadata.ts'
 import type { Version } from '../store/records.ts'
 import { LATEST } from '../store/schema.ts'
@@ -50,7 +50,7 @@ export const subjectRoutes: Routes = {
     const { state, subject } = await subjectOf(call, 'DESCRIBE')
     const [keys, values] = [call.query.getAll('key'), call.query.getAll('value')]
     if (keys.length !== values.length) {
-      throw new Refusal('badRequest', 'Cannot use the query: wanted a value for each key')
+      throw new RegistryRefusal('badRequest', 'Cannot use the query: wanted a value for each key')
     }
     const found = findVersions(state, subject, flag(call, 'deleted')).findLast(
       ({ schema: { metadata } }) =>
@@ -159,7 +159,8 @@ async function testCompatibility(call: Call, choose: (live: Version[]) => readon
     const config = configInScope(state, subject)
     messages = await whyIncompatible(state, call.examiner, config, candidate, earlier)
   } catch (error) {
-    if (!isVerbose || !(error instanceof Refusal) || error.kind !== 'invalidSchema') throw error
+    if (!isVerbose || !(error instanceof RegistryRefusal) || error.kind !== 'invalidSchema')
+      throw error
     messages = [error.message]
   }
   return { is_compatible: messages.length === 0, ...(isVerbose && { messages }) }

@@ -4,7 +4,7 @@
  */
 import { counted } from '../../base/index.ts'
 import type { DraftRecord } from '../../coordinator-records/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { keyOf, recordOf, versionRecord } from '../store/records.ts'
 import type { Version } from '../store/records.ts'
 import { isSameSchema } from '../store/schema.ts'
@@ -24,10 +24,12 @@ export function deleteVersion(
   const found = findVersion(state, subject, number, true)
   const { version } = found
   const name = `Version ${version} of subject '${subject}'`
-  if (!isPermanent && found.isDeleted) throw new Refusal('versionDeleted', isSoftDeleted(name))
+  if (!isPermanent && found.isDeleted)
+    throw new RegistryRefusal('versionDeleted', isSoftDeleted(name))
   checkWritable(state, subject)
   checkUnreferenced(state, [found], isPermanent)
-  if (isPermanent && !found.isDeleted) throw new Refusal('versionNotDeleted', isNotDeleted(name))
+  if (isPermanent && !found.isDeleted)
+    throw new RegistryRefusal('versionNotDeleted', isNotDeleted(name))
   if (isPermanent) return { records: erase(basis, subject, [found]), answer: version }
   checkUndisputed(state, found)
   return { records: [versionRecord({ ...found, isDeleted: true })], answer: version }
@@ -42,11 +44,13 @@ export function deleteSubject(
   const all = findVersions(state, subject, true)
   const live = all.filter(isLive)
   const name = `Subject '${subject}'`
-  if (!isPermanent && live.length === 0) throw new Refusal('subjectDeleted', isSoftDeleted(name))
+  if (!isPermanent && live.length === 0)
+    throw new RegistryRefusal('subjectDeleted', isSoftDeleted(name))
   checkWritable(state, subject)
   const leaving = isPermanent ? all : live
   checkUnreferenced(state, leaving, isPermanent)
-  if (isPermanent && live.length > 0) throw new Refusal('subjectNotDeleted', isNotDeleted(name))
+  if (isPermanent && live.length > 0)
+    throw new RegistryRefusal('subjectNotDeleted', isNotDeleted(name))
   const answer = leaving.map(({ version }) => version)
   if (isPermanent) return { records: erase(basis, subject, all), answer }
   // Compaction keeps only this record of the subject's deletions, so it must cover the earlier ones.
@@ -69,7 +73,7 @@ export function setMode(
   if (versions.length === 0) return { records: [record], answer: { mode } }
   if (versions.some(isLive)) {
     const message = `Cannot import: ${nameOfScope(subject)} has schemas already. Add force=true to import beside them`
-    throw new Refusal('notPermitted', message)
+    throw new RegistryRefusal('notPermitted', message)
   }
   checkUnreferenced(state, versions, true)
   return { records: [markOf(basis), ...tombstonesOf(state, versions), record], answer: { mode } }
@@ -103,7 +107,7 @@ function checkUnreferenced(
       const targets = referrer.schema.references.map((it) => state.version(it.subject, it.version))
       const target = targets.find((it) => it !== undefined && isLeaving.has(it))
       if (target === undefined) continue
-      throw new Refusal(
+      throw new RegistryRefusal(
         'isReferenced',
         `Cannot delete version ${target.version} of subject '${target.subject}': the schema with id ${referrer.id} has a reference to it. Delete that first${isPermanent ? ', permanently' : ''}`,
       )
@@ -116,7 +120,7 @@ function checkUndisputed(state: RegistryState, version: Version): void {
   const [first, ...others] = state.withId(version.id)
   const rivals = others.filter(({ schema }) => !isSameSchema(schema, version.schema))
   if (first !== version || rivals.length === 0) return
-  throw new Refusal(
+  throw new RegistryRefusal(
     'notPermitted',
     `Cannot delete version ${version.version}: another writer has given its id ${version.id} to ${counted(rivals.length, 'other schema')}. Delete those permanently first`,
   )

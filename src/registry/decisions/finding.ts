@@ -1,5 +1,5 @@
 /** Finds subjects and versions, or refuses with the code that says what is missing. Pure. */
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import type { Version } from '../store/records.ts'
 import { LATEST } from '../store/schema.ts'
 import type { RegistryState } from '../store/state.ts'
@@ -8,12 +8,12 @@ export function isLive({ isDeleted }: Version): boolean {
   return !isDeleted
 }
 
-export function noSubject(subject: string): Refusal {
-  return new Refusal('noSubject', `Subject '${subject}' not found.`)
+export function noSubject(subject: string): RegistryRefusal {
+  return new RegistryRefusal('noSubject', `Subject '${subject}' not found.`)
 }
 
-export function noVersion(version: number): Refusal {
-  return new Refusal('noVersion', `Version ${version} not found.`)
+export function noVersion(version: number): RegistryRefusal {
+  return new RegistryRefusal('noVersion', `Version ${version} not found.`)
 }
 
 /** Oldest first, and at least one. */

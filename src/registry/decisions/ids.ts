@@ -13,7 +13,7 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { DraftRecord } from '../../coordinator-records/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { markRecord } from '../store/records.ts'
 import type { Basis } from '../store/store-driver.ts'
 
@@ -34,7 +34,10 @@ function highestUsed({ state, lineage, isRestored, earlierIdLast, nowMs }: Basis
 export function newId(basis: Basis): number {
   const highest = highestUsed(basis)
   if (highest < INT32_MAX) return highest + 1
-  throw new Refusal('notPermitted', `Cannot give out an id: the highest, ${INT32_MAX}, is in use`)
+  throw new RegistryRefusal(
+    'notPermitted',
+    `Cannot give out an id: the highest, ${INT32_MAX}, is in use`,
+  )
 }
 
 /** Belongs into every batch that adds or removes a version. */

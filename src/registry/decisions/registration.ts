@@ -1,6 +1,6 @@
 /** Registers a schema as a subject's next version, or imports it with its id. */
 import { assert, INT32_MAX } from '../../base/index.ts'
-import { invalidSchema, notImplemented, Refusal } from '../errors.ts'
+import { invalidSchema, notImplemented, RegistryRefusal } from '../errors.ts'
 import { targetOf } from '../inspection/examiner.ts'
 import type { Examiner } from '../inspection/examiner.ts'
 import { possibleEquals } from '../inspection/identities.ts'
@@ -56,7 +56,7 @@ export async function register(
   const messages = await whyIncompatible(state, examiner, config, full, state.versionsOf(subject))
   if (messages.length > 0) {
     const opening = `Schema being registered is incompatible with an earlier schema for subject "${subject}".`
-    throw new Refusal('incompatible', [opening, ...messages].join('\n'))
+    throw new RegistryRefusal('incompatible', [opening, ...messages].join('\n'))
   }
   const schema = schemaOf(full)
   const ownId = idOf(state, schema) ?? newId(basis)
@@ -68,7 +68,7 @@ function nextVersion(state: RegistryState, subject: string): number {
   const next = state.nextVersion(subject)
   if (next <= INT32_MAX) return next
   const message = `Cannot add a version to subject '${subject}': it has the highest, ${INT32_MAX}`
-  throw new Refusal('invalidVersion', message)
+  throw new RegistryRefusal('invalidVersion', message)
 }
 
 function checkMode(state: RegistryState, { subject, id }: Submission): void {
@@ -79,7 +79,7 @@ function checkMode(state: RegistryState, { subject, id }: Submission): void {
     id === null
       ? `it is not in read-write mode but in ${mode}, which takes only schemas with an id`
       : 'it is not in import mode, so the registry chooses the id. Leave it out, or set the mode IMPORT'
-  throw new Refusal('notPermitted', `Cannot register under subject '${subject}': ${reason}`)
+  throw new RegistryRefusal('notPermitted', `Cannot register under subject '${subject}': ${reason}`)
 }
 
 /** What an import need not meet. Throws Refusal. */
@@ -88,7 +88,7 @@ export function checkNew(state: RegistryState, subject: string, candidate: Candi
   const { objection, references, metadata } = candidate
   if (JSON.stringify(metadata).length > METADATA_LENGTH_MAX) {
     const message = `The metadata is too large: allowed are ${METADATA_LENGTH_MAX} characters of JSON`
-    throw new Refusal('tooLarge', message)
+    throw new RegistryRefusal('tooLarge', message)
   }
   if (objection !== null && config.validateNewSchemas !== false) {
     throw invalidSchema(
@@ -133,12 +133,12 @@ function imported(
   const schema = isKept ? asSent : schemaOf(candidate)
   if (holder !== undefined && !isSameSchema(holder.schema, schema)) {
     const message = `Cannot import a schema with id ${id}: that would overwrite another schema, and an id never changes its meaning`
-    throw new Refusal('notPermitted', message)
+    throw new RegistryRefusal('notPermitted', message)
   }
   const taken = state.version(subject, version)
   if (taken !== undefined && taken.id !== id) {
     const message = `Cannot import version ${version} of subject '${subject}': it exists, with id ${taken.id}`
-    throw new Refusal('notPermitted', message)
+    throw new RegistryRefusal('notPermitted', message)
   }
   return { subject, version, id, schema, isDeleted: false }
 }

@@ -1,5 +1,5 @@
 /** The configuration and the mode of a subject. A null subject means the whole registry. Pure. */
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { checkSize, recordOf } from '../store/records.ts'
 import type { Config, Level } from '../store/records.ts'
 import type { RegistryState } from '../store/state.ts'
@@ -43,7 +43,7 @@ export function checkWritable(state: RegistryState, subject: string | null): voi
   const mode = modeInScope(state, subject)
   if (!mode.startsWith('READONLY')) return
   const message = `Cannot change ${nameOfScope(subject)}: it is in read-only mode (${mode})`
-  throw new Refusal('notPermitted', message)
+  throw new RegistryRefusal('notPermitted', message)
 }
 
 /** @param changes null removes a field */

@@ -2,7 +2,7 @@
  * Parses and compares schemas for one request. It caches the results, so that repeating a decision
  * after a lost race with another node costs almost nothing.
  */
-import { invalidSchema, Refusal } from '../errors.ts'
+import { invalidSchema, RegistryRefusal } from '../errors.ts'
 import type { Comparison, Dependency, Incompatibility } from '../../formats/index.ts'
 import { DEPENDENCIES_MAX, DEPENDENCY_LENGTH_MAX, SCHEMA_LENGTH_MAX } from '../limits.ts'
 import type { Version } from '../store/records.ts'
@@ -75,7 +75,7 @@ export class Examiner {
     )
     if (!valueOf(finding)) return
     const message = `The schema is too large. Allowed are ${SCHEMA_LENGTH_MAX} characters, without white space and comments; split it with references`
-    throw new Refusal('tooLarge', message)
+    throw new RegistryRefusal('tooLarge', message)
   }
 
   /** A print or a message may show the text of any dependency. */

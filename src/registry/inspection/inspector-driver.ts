@@ -6,7 +6,7 @@ import { threadEntry } from '../../base/index.ts'
 import { nextTurn } from '../../io/index.ts'
 import type { Io, Timer } from '../../io/index.ts'
 import { hasThreadEntry, startThread } from '../../io/node/worker-threads/index.ts'
-import { nodeIsStopping, Refusal } from '../errors.ts'
+import { nodeIsStopping, RegistryRefusal } from '../errors.ts'
 import { InOrder } from '../in-order.ts'
 import { INSPECTION_MS, REQUEST_MS } from '../limits.ts'
 import type { Finding, Inspector } from './inspector.ts'
@@ -39,7 +39,10 @@ export class Inspections {
     return this.#inOrder.run(async (): Promise<Finding<T>> => {
       if (this.#stopping.aborted) throw nodeIsStopping()
       if (clock.monotonicMs() >= deadlineMs) {
-        throw new Refusal('timedOut', `Checking schemas has taken over ${REQUEST_MS} ms: try again`)
+        throw new RegistryRefusal(
+          'timedOut',
+          `Checking schemas has taken over ${REQUEST_MS} ms: try again`,
+        )
       }
       this.#idle?.cancel()
       const { peer } = (this.#running ??= await this.#start())
@@ -47,7 +50,7 @@ export class Inspections {
       const timer = clock.after(INSPECTION_MS, () => {
         // The node may only have been slow. `Effort` tells a schema that is too complex.
         const message = `Checking a schema has taken over ${INSPECTION_MS} ms: try again`
-        late.reject(new Refusal('timedOut', message))
+        late.reject(new RegistryRefusal('timedOut', message))
         this.#end()
       })
       try {

@@ -1,7 +1,7 @@
 /** The records of `_schemas`, in the format of Confluent's registry. Keys and values are JSON. Pure. */
 import * as v from 'valibot'
 import type { DraftRecord } from '../../coordinator-records/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { RECORD_BYTES_MAX } from '../limits.ts'
 import { metadataShape } from './metadata.ts'
 import { int32, referenceShape, SCHEMA_TYPES } from './schema.ts'
@@ -111,7 +111,7 @@ export function checkSize({ key, value }: DraftRecord, what: 'schema' | 'configu
   if (sizeBytes <= RECORD_BYTES_MAX) return
   const advice = what === 'schema' ? '; split it with references' : ''
   const message = `Cannot store the ${what}: it is too large, with ${sizeBytes} bytes. Allowed are ${RECORD_BYTES_MAX}${advice}`
-  throw new Refusal('tooLarge', message)
+  throw new RegistryRefusal('tooLarge', message)
 }
 
 export function keyOf({ subject, version }: Pick<Version, 'subject' | 'version'>): Key {

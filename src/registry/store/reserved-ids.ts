@@ -12,7 +12,7 @@ import {
   SCHEMAS_TOPIC,
 } from '../../metadata/index.ts'
 import type { IdReservation, MetadataImage } from '../../metadata/index.ts'
-import { nodeIsStopping, Refusal } from '../errors.ts'
+import { nodeIsStopping, RegistryRefusal } from '../errors.ts'
 import type { Cluster, Topic } from './topic.ts'
 
 /** Every broker handles a change of a setting, so one registration in this many makes one. */
@@ -59,7 +59,7 @@ export class ReservedIds {
       if (leftMs <= 0) {
         const message =
           "Cannot reserve a schema id: the cluster's controller does not answer. Try again"
-        throw new Refusal('timedOut', message)
+        throw new RegistryRefusal('timedOut', message)
       }
       await within(clock, leftMs, this.#store(topic, id))
       if (this.#isNeeded(id)) await sleep(clock, retryDelayMs(count, RETRY_MS_MAX))

@@ -4,7 +4,7 @@ import type { DraftRecord } from '../../coordinator-records/index.ts'
 import { deleteSubject, deleteVersion, setMode } from '../decisions/deletion.ts'
 import { markOf, newId } from '../decisions/ids.ts'
 import { deleteConfig, deleteMode, setConfig } from '../decisions/settings.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 import { keyOf, LEVELS, recordOf, versionRecord } from './records.ts'
 import { RegistryState } from './state.ts'
 import type { Basis } from './store-driver.ts'
@@ -91,7 +91,7 @@ function logOf(all: readonly Change[]): DraftRecord[] {
       for (const record of records) expect(state.apply(record)).toBeNull()
       return records
     } catch (error) {
-      if (error instanceof Refusal) return []
+      if (error instanceof RegistryRefusal) return []
       throw error
     }
   })

@@ -17,7 +17,7 @@ import { mayBeRestored, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes, errorName } from '../../protocol/index.ts'
 import { buildBatch, RecordsError } from '../../records/index.ts'
 import type { RecordView } from '../../records/index.ts'
-import { nodeIsStopping, Refusal } from '../errors.ts'
+import { nodeIsStopping, RegistryRefusal } from '../errors.ts'
 import { InOrder } from '../in-order.ts'
 import { RECORD_BYTES_MAX, REQUEST_MS } from '../limits.ts'
 import { Reading } from './reading.ts'
@@ -181,7 +181,7 @@ export class Store {
         if (attempt.hasWon === false) continue
         const message =
           'Compaction has removed the outcome. The change may have taken effect: try again'
-        throw new Refusal('timedOut', message)
+        throw new RegistryRefusal('timedOut', message)
       }
     })
   }
@@ -293,22 +293,25 @@ export class Store {
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
       const place = `${SCHEMAS_TOPIC} at offset ${reading.offset}`
-      throw new Refusal('storeFailed', `Cannot read ${place}: ${error.message}`)
+      throw new RegistryRefusal('storeFailed', `Cannot read ${place}: ${error.message}`)
     }
   }
 
-  #gaveUp(failure: Failure | null): Refusal {
+  #gaveUp(failure: Failure | null): RegistryRefusal {
     if (this.#stopping.aborted) return nodeIsStopping()
     if (failure === null) {
-      return new Refusal('timedOut', `The registry was busy for ${REQUEST_MS} ms: try again`)
+      return new RegistryRefusal(
+        'timedOut',
+        `The registry was busy for ${REQUEST_MS} ms: try again`,
+      )
     }
     const { errorCode, errorMessage } = failure
     const reason = `${errorName(errorCode)}${errorMessage === null ? '' : ` (${errorMessage})`}`
     const message = `Cannot use the topic ${SCHEMAS_TOPIC}: ${reason}`
-    if (errorCode === errorCodes.MESSAGE_TOO_LARGE) return new Refusal('tooLarge', message)
+    if (errorCode === errorCodes.MESSAGE_TOO_LARGE) return new RegistryRefusal('tooLarge', message)
     this.#log.log('warn', 'registry.store.failed', message, { errorCode })
-    if (FINAL.has(errorCode)) return new Refusal('storeFailed', message)
+    if (FINAL.has(errorCode)) return new RegistryRefusal('storeFailed', message)
     const kind = errorCode === errorCodes.LEADER_NOT_AVAILABLE ? 'noLeader' : 'timedOut'
-    return new Refusal(kind, `${message}. A change may still take effect: try again`)
+    return new RegistryRefusal(kind, `${message}. A change may still take effect: try again`)
   }
 }

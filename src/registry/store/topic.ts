@@ -12,7 +12,7 @@ import type {
   SettingFailure,
 } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { Refusal } from '../errors.ts'
+import { RegistryRefusal } from '../errors.ts'
 
 /** All that the registry knows of the cluster around it. */
 export interface Cluster {
@@ -77,7 +77,7 @@ export function checkedTopic(cluster: Cluster, purpose: 'read' | 'write'): Topic
 }
 
 /** A new topic would stand in the way of the restore, and the ids in memory would be forgotten. */
-export function topicIsDeleted(): Refusal {
+export function topicIsDeleted(): RegistryRefusal {
   const restore = `highwater backup restore --topic ${SCHEMAS_TOPIC}`
   return unusable(
     `it has been deleted. Bring it back with '${restore}', or restart this node to begin without schemas`,
@@ -88,6 +88,6 @@ function howToSet(setting: string): string {
   return `Run 'highwater config set topic ${SCHEMAS_TOPIC} ${setting}'`
 }
 
-function unusable(reason: string): Refusal {
-  return new Refusal('storeFailed', `Cannot use the topic ${SCHEMAS_TOPIC}: ${reason}`)
+function unusable(reason: string): RegistryRefusal {
+  return new RegistryRefusal('storeFailed', `Cannot use the topic ${SCHEMAS_TOPIC}: ${reason}`)
 }

@@ -9,10 +9,10 @@ import {
   readBatchHeader,
   RecordSlice,
 } from '../../records/index.ts'
-import type { Chunk, Fetched, Place, Slice } from '../../store/index.ts'
+import type { Chunk, Fetched, TopicPosition, Slice } from '../../store/index.ts'
 
 /** Throws the partition's error. The batches before a damaged one come first, and the next fetch throws. */
-export function fetchedIn(fetched: FetchedPartition, from: Place): Fetched {
+export function fetchedIn(fetched: FetchedPartition, from: TopicPosition): Fetched {
   const { topic, partitionIndex, errorCode, divergingEpoch, records: bytes } = fetched
   if (errorCode !== 0)
     checkError(errorCode, `fetch offset ${from.offset} of ${partitionName(topic, partitionIndex)}`)

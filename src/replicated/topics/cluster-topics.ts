@@ -9,7 +9,7 @@ import { END, offsetsOnNode, START } from '../../client/offsets/index.ts'
 import { TransactionalProducer } from '../../client/transactional/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Codec } from '../../records/index.ts'
-import type { Fetched, Place, TopicLayout, Topics, Wanted } from '../../store/index.ts'
+import type { Fetched, TopicPosition, TopicLayout, Topics, Wanted } from '../../store/index.ts'
 import { fetchedIn } from './chunk.ts'
 
 /** How soon a writer notices new partitions. */
@@ -37,7 +37,7 @@ export class ClusterTopics implements Topics {
   async offsets(topic: string, partitions: readonly number[], at: 'start' | 'end' | number) {
     const all = partitions.map((partition) => ({ topic, partition }))
     const client = this.#client
-    const list = async (timestampMs: number): Promise<Map<number, Place>> => {
+    const list = async (timestampMs: number): Promise<Map<number, TopicPosition>> => {
       const answers = await askLeaders(client, all, (node, items) =>
         offsetsOnNode(client, node, items, timestampMs, 'read_committed'),
       )
@@ -54,7 +54,7 @@ export class ClusterTopics implements Topics {
     const found = typeof at === 'number' ? await list(at) : bounds
     return partitions.map((it) => {
       const place = found.get(it)
-      return place !== undefined && place.offset >= 0 ? place : (bounds.get(it) as Place)
+      return place !== undefined && place.offset >= 0 ? place : (bounds.get(it) as TopicPosition)
     })
   }
 

@@ -22,7 +22,7 @@ import {
   isTransactional,
   readBatchHeader,
 } from '../../records/index.ts'
-import type { BatchValidationConfig, Refusal, BatchSummary } from '../../records/index.ts'
+import type { BatchValidationConfig, BatchRefusal, BatchSummary } from '../../records/index.ts'
 import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
@@ -87,7 +87,7 @@ const TOPIC_IDS_SINCE = 13
 /** The one client that may write internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client'
 
-const errorCodeByRejection: Readonly<Record<Refusal['kind'], number>> = {
+const errorCodeByRejection: Readonly<Record<BatchRefusal['kind'], number>> = {
   corrupt: errorCodes.CORRUPT_MESSAGE,
   invalidRecord: errorCodes.INVALID_RECORD,
   invalidTimestamp: errorCodes.INVALID_TIMESTAMP,
@@ -353,7 +353,7 @@ class ProduceCall {
     return result
   }
 
-  #logUnsupportedFormat({ kind, message }: Refusal): void {
+  #logUnsupportedFormat({ kind, message }: BatchRefusal): void {
     const { unsupportedRequestLog, session, apiVersion, clientId } = this.#context
     const lacksZstd = kind === 'unsupportedCompression' && apiVersion < ZSTD_SINCE
     if (kind !== 'unsupportedFormat' && !lacksZstd) return

@@ -6,14 +6,14 @@ import type { SnapshotReader } from '../../machine/index.ts'
 import { readStoreInCluster } from '../../replicated/inspect/store/index.ts'
 import { codeOf } from '../../replicated/log-world.fixture.ts'
 import { add, embedded, replicated } from '../store-world.fixture.ts'
-import type { Place, TestStore } from '../store-world.fixture.ts'
+import type { StoreSetup, TestStore } from '../store-world.fixture.ts'
 import { loadStore } from './index.ts'
 import type { LoadLimits, StoreContents } from './index.ts'
 
 const UNLIMITED = { sizeBytesMax: Infinity, replayBytesMax: Infinity, advice: 'Look elsewhere' }
 const KIB = 1024
 
-type Read = (place: Place, limits?: Partial<LoadLimits>) => Promise<StoreContents>
+type Read = (place: StoreSetup, limits?: Partial<LoadLimits>) => Promise<StoreContents>
 const inDirectory: Read = ({ io }, limits) =>
   readStoreInDirectory(io, '/log', { ...UNLIMITED, ...limits })
 const inCluster: Read = ({ world }, limits) =>

@@ -3,7 +3,7 @@
  * The fetched records are numbered from 0, and are decoded when somebody asks for them.
  */
 import { present } from '../../base/index.ts'
-import type { Chunk, Fetched, FetchedRecord, Place, Slice } from '../topics.ts'
+import type { Chunk, Fetched, FetchedRecord, TopicPosition, Slice } from '../topics.ts'
 import { parsePosition } from './format.ts'
 import type { Position } from './format.ts'
 
@@ -20,7 +20,7 @@ export interface Fetch {
 
 interface HeldChunk {
   readonly chunk: Chunk
-  readonly from: Place
+  readonly from: TopicPosition
   /** The first fetch that has shown all its records as committed. */
   readonly fetch: Fetch
 }
@@ -48,7 +48,7 @@ export class Cursor {
   text: string
   stored: Position
   /** Where the next fetch begins. */
-  next: Place
+  next: TopicPosition
   /** The last fetch that has found nothing committed from `next` on. Null if there may be more. */
   atEnd: Fetch | null = null
   /** Of its first record. */
@@ -145,7 +145,7 @@ export class Cursor {
   }
 
   /** The place after so many of its records. */
-  placeAfter(count: number): Place {
+  placeAfter(count: number): TopicPosition {
     if (count === this.#recordCount && this.#decodedCount === this.#chunks.length) return this.next
     return this.#placeAfterRecords(count)
   }
@@ -171,7 +171,7 @@ export class Cursor {
     this.#dropStoredChunks()
   }
 
-  #placeAfterRecords(count: number): Place {
+  #placeAfterRecords(count: number): TopicPosition {
     if (count === 0) return this.stored
     const { offset, epoch } = this.recordAt(count - 1, 0)
     return { offset: offset + 1, epoch }

@@ -1,5 +1,5 @@
 /** How the positions of inboxes are stored. See docs/internals/store-format.md. */
-import type { FetchedRecord, Place } from '../topics.ts'
+import type { FetchedRecord, TopicPosition } from '../topics.ts'
 
 /** A seek with `ids: 'new'` has added a random salt to the ids that derive from these offsets. */
 export interface SaltedRange {
@@ -8,7 +8,7 @@ export interface SaltedRange {
   readonly salt: string
 }
 
-export interface Position extends Place {
+export interface Position extends TopicPosition {
   readonly topicId: string
   /** Those that end after the offset, the latest seek's last. */
   readonly salts?: readonly SaltedRange[] | undefined
@@ -37,7 +37,7 @@ export function seeksTable(topic: string): string {
  */
 export function positionText(
   { topicId, salts }: Pick<Position, 'topicId' | 'salts'>,
-  { offset, epoch }: Place,
+  { offset, epoch }: TopicPosition,
 ): string {
   const ahead = salts?.filter(({ end }) => end > offset) ?? []
   if (ahead.length === 0) return JSON.stringify({ topicId, offset, epoch })

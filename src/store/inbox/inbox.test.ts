@@ -7,7 +7,7 @@ import { StoreContents } from '../description/contents.ts'
 import { openOn, SENDS_ONLY } from '../outbox/outbox.fixture.ts'
 import { loadedState, recordsIn } from '../rows.fixture.ts'
 import { add, answerOf, embedded, onApacheKafka, replicated } from '../store-world.fixture.ts'
-import type { Place, TestStore, Tx } from '../store-world.fixture.ts'
+import type { StoreSetup, TestStore, Tx } from '../store-world.fixture.ts'
 import { addTopic, committed, produce, seekOf, storedErrors } from '../topics.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -24,9 +24,9 @@ function appliedIn(store: TestStore): string {
 }
 
 async function openWith(
-  place: Place,
+  place: StoreSetup,
   letters: string,
-  options: Parameters<Place['open']>[0] = APPENDS,
+  options: Parameters<StoreSetup['open']>[0] = APPENDS,
 ) {
   await addTopic(place, 'in')
   await produce(place, 'in', letters)
@@ -159,7 +159,7 @@ describe('an inbox', { tags: 'ci' }, () => {
     }),
   )
 
-  test.each<[string, (place: Place) => Promise<unknown>, string]>([
+  test.each<[string, (place: StoreSetup) => Promise<unknown>, string]>([
     [
       'the topic was created again',
       async (place) => {

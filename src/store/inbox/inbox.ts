@@ -7,7 +7,7 @@ import { messageOfThrown } from '../errors.ts'
 import { RETRY_MS } from '../loop.ts'
 import type { Loop } from '../loop.ts'
 import type { ServiceContext } from '../problems.ts'
-import type { Fetched, Place, TopicLayout, Topics } from '../topics.ts'
+import type { Fetched, TopicPosition, TopicLayout, Topics } from '../topics.ts'
 import { Cursor } from './cursor.ts'
 import type { Fetch } from './cursor.ts'
 import { inboxTable, parsePosition, partitionSubject } from './format.ts'
@@ -182,7 +182,7 @@ export class Inbox {
       this.#reportStop(cursor, `the log has other records before offset ${offset} than it has read`)
   }
 
-  #goBack(cursor: Cursor, to: Place): void {
+  #goBack(cursor: Cursor, to: TopicPosition): void {
     const { label, report } = this.context
     const { offset } = cursor.next
     cursor.next = { offset: Math.min(offset, to.offset), epoch: to.epoch }

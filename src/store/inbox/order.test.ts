@@ -10,7 +10,7 @@ import type { InboxRecord } from '../contracts.ts'
 import { openOn, Receiver } from '../outbox/outbox.fixture.ts'
 import type { Mail } from '../outbox/outbox.fixture.ts'
 import { add, centsOf, replicated } from '../store-world.fixture.ts'
-import type { Place, Tables, TestStore, Tx } from '../store-world.fixture.ts'
+import type { StoreSetup, Tables, TestStore, Tx } from '../store-world.fixture.ts'
 import { addTopic, storedErrors } from '../topics.fixture.ts'
 import { note, noteRecord, NOTES_TIMERS, trailOf, writeBatch } from './inbox.fixture.ts'
 
@@ -20,7 +20,7 @@ const BOTH = { inboxes: { a: noteRecord, b: noteRecord }, outboxes: NOTES_TIMERS
  * Creates the topics 'a' and 'b' with two partitions each. The function that it returns writes records such
  * as 'a0 5 x', which is 'x' in partition 0 of 'a', at 5 ms after a minute ago.
  */
-async function withTopics(place: Place) {
+async function withTopics(place: StoreSetup) {
   for (const name of 'ab') await addTopic(place, name, 2)
   const client = place.world.client()
   const baseMs = Math.floor(place.io.clock.wallMs()) - 60_000
@@ -32,7 +32,7 @@ async function withTopics(place: Place) {
   }
 }
 
-async function settled(place: Place, options: Parameters<Place['open']>[0] = BOTH) {
+async function settled(place: StoreSetup, options: Parameters<StoreSetup['open']>[0] = BOTH) {
   const store = await place.open(options)
   await place.world.sleep(3000)
   return store

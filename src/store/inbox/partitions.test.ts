@@ -5,7 +5,7 @@ import { RecordCursor } from '../../records/encoding/record-cursor.ts'
 import { SimDiskFile } from '../../world/disk/disk-file.ts'
 import type { InboxRecord } from '../contracts.ts'
 import { add, centsOf, replicated } from '../store-world.fixture.ts'
-import type { Place, Tx } from '../store-world.fixture.ts'
+import type { StoreSetup, Tx } from '../store-world.fixture.ts'
 import { addTopic, storedErrors } from '../topics.fixture.ts'
 import { noteRecord, trailOf, writeBatch } from './inbox.fixture.ts'
 import type { Timed } from './inbox.fixture.ts'
@@ -21,7 +21,7 @@ interface Backlog {
 }
 
 /** The times count up, and go round the partitions. Resolves with how many records came out of that order. */
-async function applyBacklog(place: Place, backlog: Backlog) {
+async function applyBacklog(place: StoreSetup, backlog: Backlog) {
   const { partitions, batches, records, valueBytes, codec } = backlog
   const client = place.world.client()
   const value = Buffer.alloc(valueBytes, 'x')

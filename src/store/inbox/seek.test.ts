@@ -4,7 +4,7 @@ import type { InboxRecord, SeekOptions } from '../contracts.ts'
 import { SENDS_ONLY } from '../outbox/outbox.fixture.ts'
 import { loadedState } from '../rows.fixture.ts'
 import { replicated } from '../store-world.fixture.ts'
-import type { Place, Tx } from '../store-world.fixture.ts'
+import type { StoreSetup, Tx } from '../store-world.fixture.ts'
 import { addTopic, produce, seekOf } from '../topics.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -15,7 +15,7 @@ const FORWARDS = {
 }
 
 /** A store that has applied the records a, b and c. */
-async function openForwarder(place: Place) {
+async function openForwarder(place: StoreSetup) {
   await addTopic(place, 'in')
   await produce(place, 'in', 'abc')
   const store = await place.open(FORWARDS)

@@ -6,7 +6,7 @@ import { invalid, messageOfThrown } from '../errors.ts'
 import { ERRORS_TABLE } from '../format.ts'
 import type { StoreContext } from '../host.ts'
 import type { ServiceContext } from '../problems.ts'
-import type { Place, TopicLayout, Topics } from '../topics.ts'
+import type { TopicPosition, TopicLayout, Topics } from '../topics.ts'
 import type { OwnTransaction } from '../transaction.ts'
 import type { Transactor } from '../transactor.ts'
 import { isDate, timeOf } from '../values.ts'
@@ -28,7 +28,7 @@ async function offsetsAt(
   topics: Topics,
   partitions: readonly number[],
   at: 'start' | 'end' | number,
-): Promise<Place[] | null> {
+): Promise<TopicPosition[] | null> {
   if (typeof at !== 'number' || at <= Math.ceil(nowMs?.() ?? io.clock.wallMs()))
     return topics.offsets(name, partitions, at)
   // A record of that time shows that this clock is behind.
@@ -172,8 +172,8 @@ export async function seek(
     if (places === null)
       throw invalid(action, "that time has not come yet. Seek then, or now to 'end'")
     if (isOffset) {
-      const [start] = places as [Place]
-      const [end] = (await cluster.offsets(topic, chosen, 'end')) as [Place]
+      const [start] = places as [TopicPosition]
+      const [end] = (await cluster.offsets(topic, chosen, 'end')) as [TopicPosition]
       if (!Number.isInteger(to) || to < start.offset || to > end.offset)
         throw invalid(
           action,
@@ -181,7 +181,10 @@ export async function seek(
         )
       places[0] = { ...end, offset: to }
     }
-    return { id, found: chosen.map((it, i) => ({ partition: it, ...(places[i] as Place) })) }
+    return {
+      id,
+      found: chosen.map((it, i) => ({ partition: it, ...(places[i] as TopicPosition) })),
+    }
   }
   const { id, found } = await find(await topics()).catch((error: unknown) => {
     if (error instanceof LogError) throw error
@@ -195,7 +198,7 @@ export async function seek(
     const moves = found.map((it) => {
       const text = own.get(table, String(it.partition))
       const known = text === undefined ? { ...it, topicId: id } : parsePosition(text)
-      let place: Place = it
+      let place: TopicPosition = it
       if (it.offset < known.offset && to === 'end') {
         // The inbox has read on since the end was looked up. Otherwise the topic has lost its end.
         if (known.topicId === id && text !== before.get(String(it.partition))) place = known

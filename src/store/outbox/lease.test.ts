@@ -1,7 +1,7 @@
 /** Several instances of a replicated store share an outbox. */
 import { describe, expect, test, vi } from 'vitest'
 import { add, replicated } from '../store-world.fixture.ts'
-import type { Place } from '../store-world.fixture.ts'
+import type { StoreSetup } from '../store-world.fixture.ts'
 import {
   bookedIn,
   failing,
@@ -16,7 +16,7 @@ import type { MailOptions } from './outbox.fixture.ts'
 
 /** The instance on the machine 'holder' has the lease and all these messages, and 'other' waits. */
 async function holderAndOther(
-  place: Place,
+  place: StoreSetup,
   letters: string,
   answer: Receiver['answer'],
   more?: MailOptions,

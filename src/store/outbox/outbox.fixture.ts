@@ -5,7 +5,7 @@ import { ClusterClient } from '../../client/index.ts'
 import type { SimProcess } from '../../world/index.ts'
 import type { AnyStore, OutboxMessage, OutboxOptions } from '../contracts.ts'
 import { add } from '../store-world.fixture.ts'
-import type { Place, Tables, TestStore } from '../store-world.fixture.ts'
+import type { StoreSetup, Tables, TestStore } from '../store-world.fixture.ts'
 
 export type Mail = OutboxMessage<string>
 export type MailOptions = OutboxOptions<Tables, string>
@@ -68,9 +68,9 @@ export function bookedIn(store: AnyStore<Tables>): string {
 
 /** An instance of the replicated store, in a process on a machine of its own. */
 export async function openOn(
-  { world }: Place,
+  { world }: StoreSetup,
   machine: string,
-  options: Parameters<Place['open']>[0],
+  options: Parameters<StoreSetup['open']>[0],
 ): Promise<{ store: TestStore; process: SimProcess }> {
   const process = world.machine(machine).process('program')
   const fetchJson = () => Promise.reject(new Error('A store needs no HTTP'))

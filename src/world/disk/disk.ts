@@ -12,7 +12,7 @@ import type { DiskGate } from './disk-gate.ts'
 import { lockFile } from './lock.ts'
 import type { FileNode } from './names.ts'
 import { Violation } from '../violation.ts'
-import type { Place, Volume } from './volume.ts'
+import type { PathLookup, Volume } from './volume.ts'
 
 /** The Disk seam of one process, on the volume of its machine. */
 export function diskOf(gate: DiskGate): Disk {
@@ -226,7 +226,7 @@ class SimDisk implements Disk {
     throw new DiskError('OTHER', action, path, new Error('it is a directory'))
   }
 
-  #findIfThere(path: string): Place | null {
+  #findIfThere(path: string): PathLookup | null {
     try {
       return this.#volume.find(path, 'remove')
     } catch (error) {

@@ -41,7 +41,7 @@ export interface VolumeOptions {
 }
 
 /** The result of looking up a path. */
-export interface Place {
+export interface PathLookup {
   readonly directory: DirectoryNode
   readonly name: string
   readonly node: Node | null
@@ -212,7 +212,7 @@ export class Volume {
   }
 
   /** Looks a path up. Throws NOT_FOUND when a directory on the way is missing. */
-  find(path: string, action: string): Place {
+  find(path: string, action: string): PathLookup {
     const parts = partsOf(path)
     const name = parts.pop()
     if (name === undefined) throw new DiskError('OTHER', action, path, new Error('it is the root'))
@@ -235,7 +235,7 @@ export class Volume {
     return node
   }
 
-  createFile({ directory, name }: Place): FileNode {
+  createFile({ directory, name }: PathLookup): FileNode {
     const node = new FileNode()
     node.modifiedMs = this.machine.wallMs
     node.linkCount = 1
@@ -252,7 +252,7 @@ export class Volume {
     }
   }
 
-  remove({ directory, name, node }: Place): void {
+  remove({ directory, name, node }: PathLookup): void {
     if (node === null) return
     if (node.kind === 'directory') {
       for (const [child, childNode] of node.entries) {
@@ -263,7 +263,7 @@ export class Volume {
     this.#unlink(node)
   }
 
-  rename(from: Place, to: Place): void {
+  rename(from: PathLookup, to: PathLookup): void {
     if (from.node === null || from.node === to.node) return
     const changes: NameChange[] = [
       { directory: from.directory, name: from.name, node: null },
@@ -295,7 +295,7 @@ export class Volume {
   }
 
   /** The entry that `name` means, with its name as the directory spells it. */
-  #place(directory: DirectoryNode, name: string): Place {
+  #place(directory: DirectoryNode, name: string): PathLookup {
     const exact = directory.entries.get(name) ?? null
     if (exact === null && this.#options.ignoresCase === true) {
       const wanted = name.toLowerCase()

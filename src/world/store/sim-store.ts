@@ -1,6 +1,6 @@
 /** An {@link ObjectStore} in memory, with faults that a seed decides or a test chooses. */
 import { present, Prng } from '../../base/index.ts'
-import { nextTurn, sleep, StoreCalls, StoreError } from '../../io/index.ts'
+import { nextTurn, sleep, StoreCalls, ObjectStoreError } from '../../io/index.ts'
 import type { ByteRange, Clock, ListCursor, ObjectPage, ObjectStore } from '../../io/index.ts'
 import type { StoreCondition, StoreFault, StoreFaults, StoreRequest } from './store-faults.ts'
 
@@ -144,7 +144,7 @@ export class SimStore implements ObjectStore {
           if (this.condition === 'up') effect()
         })
       }
-      throw new StoreError('UNAVAILABLE', `the store did not answer (${fault})`)
+      throw new ObjectStoreError('UNAVAILABLE', `the store did not answer (${fault})`)
     } finally {
       await this.#delay(delayMsMax)
     }
@@ -164,15 +164,15 @@ export class SimStore implements ObjectStore {
   #admit({ operation, key }: StoreRequest): void {
     const { condition } = this
     const isChange = operation === 'put' || operation === 'delete'
-    if (condition === 'down') throw new StoreError('UNAVAILABLE', 'the store is down')
-    if (condition === 'missing') throw new StoreError('NO_STORE', 'there is no such bucket')
+    if (condition === 'down') throw new ObjectStoreError('UNAVAILABLE', 'the store is down')
+    if (condition === 'missing') throw new ObjectStoreError('NO_STORE', 'there is no such bucket')
     if (condition === 'denied' || (condition === 'read-only' && isChange)) {
-      throw new StoreError('DENIED', 'access is denied')
+      throw new ObjectStoreError('DENIED', 'access is denied')
     }
     if (condition === 'unmounted' && operation === 'put') {
       const [top = '', ...rest] = key.split('/')
       if (rest.length > 1 && !this.#folders().includes(top)) {
-        throw new StoreError('NO_STORE', `there is no folder ${top}`)
+        throw new ObjectStoreError('NO_STORE', `there is no folder ${top}`)
       }
     }
   }

@@ -14,7 +14,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { previewRights } from '../../preview.ts'
 
@@ -92,7 +92,7 @@ async function replicasOn(
   )
 }
 
-async function lossOf(client: ClusterClient, id: number): Promise<Loss> {
+async function lossOf(client: ClusterClient, id: number): Promise<Destruction> {
   // Older clusters do not list a broker that is down, so one that seems unknown may still be registered.
   const broker = (await listBrokers(client)).find((it) => it.id === id)
   const state = broker === undefined ? 'not listed' : broker.isFenced ? 'down' : 'up'

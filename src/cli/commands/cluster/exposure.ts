@@ -10,7 +10,7 @@ import {
   measureBackup,
   sumOf,
 } from '../../../durability/index.ts'
-import type { ClusterExposure, Loss, PartitionExposure } from '../../../durability/index.ts'
+import type { ClusterExposure, RecordLoss, PartitionExposure } from '../../../durability/index.ts'
 import { collect } from '../../collect.ts'
 import {
   countArgument,
@@ -140,7 +140,7 @@ function domainText(domain: string): string {
   return domain === EVERYTHING ? 'all nodes' : domain
 }
 
-function lossText(loss: Loss | undefined): string {
+function lossText(loss: RecordLoss | undefined): string {
   if (loss === undefined) return '0'
   const { records, atWorst } = loss
   return records === atWorst ? String(records) : `${records} to ${atWorst}`

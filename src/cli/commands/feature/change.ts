@@ -8,7 +8,7 @@ import type { FeatureLevel, updateTypes } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { parsePairs, printJson, printText } from '../../command-kit.ts'
 import { checkAndAsk } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 
 /** What stops working when a feature goes below a level. */
 const BROUGHT: ReadonlyArray<readonly [feature: string, level: number, what: string]> = [
@@ -43,7 +43,7 @@ async function lossOf(
   client: ClusterClient,
   levels: readonly FeatureLevel[],
   type: keyof typeof updateTypes,
-): Promise<Loss> {
+): Promise<Destruction> {
   const features = await listFeatures(client)
   const lines = levels.flatMap(({ name, level }) => {
     const now = features.find((it) => it.name === name)

@@ -16,7 +16,7 @@ import { errorCodes } from '../../../protocol/index.ts'
 import { examples, mayBeMisspelt, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
@@ -69,7 +69,7 @@ async function forget(client: ClusterClient, group: string, options: DeleteOptio
       topics: [names, 'READ'],
     })
   }
-  const findLoss = (): Promise<Loss> => lossOf(client, group, selections)
+  const findLoss = (): Promise<Destruction> => lossOf(client, group, selections)
   if ((await findGroup(client, group))?.kind === 'share') {
     const whole = wholeTopics(group, selections)
     if (!(await confirmed(options, findLoss))) return
@@ -106,7 +106,7 @@ async function lossOf(
   client: ClusterClient,
   group: string,
   selections: readonly TopicSelection[],
-): Promise<Loss> {
+): Promise<Destruction> {
   const found = await describeGroup(client, group)
   const isRead = (topic: string): boolean =>
     found.members.some(({ topics }) => found.kind === 'share' || topics.includes(topic))

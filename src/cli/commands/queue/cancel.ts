@@ -7,7 +7,7 @@ import type { QueueLayout, QueueAdmin } from '../../../queue/index.ts'
 import { examples, failPartly, note, printJson, printText, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { runOnQueue, withQueue } from './arguments.ts'
@@ -45,7 +45,7 @@ async function cancelAll(
   { name }: QueueLayout,
   options: CancelOptions,
 ): Promise<void> {
-  const findLoss = async (): Promise<Loss> => {
+  const findLoss = async (): Promise<Destruction> => {
     const jobs = counted(await admin.previewCancelAll(), 'job')
     const line = `Would cancel ${jobs} of queue '${name}', and any that are added until then`
     return { question: 'Cancel all?', lines: [line] }
@@ -64,7 +64,7 @@ async function cancel(
 ): Promise<void> {
   // A job that is added while the user reads the question is not covered by the answer.
   let planned = ids
-  const findLoss = async (): Promise<Loss> => {
+  const findLoss = async (): Promise<Destruction> => {
     planned = await findJobs(admin, ids)
     return {
       question: planned.size === 1 ? 'Cancel it?' : 'Cancel them?',

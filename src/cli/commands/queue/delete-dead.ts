@@ -13,7 +13,7 @@ import type { QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { previewRights } from '../../preview.ts'
 import { chosenIds, noteNotFound, withChoice } from './arguments.ts'
 import type { ChoiceOptions } from './arguments.ts'
@@ -45,7 +45,7 @@ async function deleteDead(
 ): Promise<void> {
   // Letters that come while the user reads the question are not covered by the answer.
   let ends: readonly number[] | undefined
-  const findLoss = async (): Promise<Loss> => {
+  const findLoss = async (): Promise<Destruction> => {
     await checkQueueExists(client, layout)
     if (options.dryRun)
       await previewRights(client, 'delete dead letters', { topics: [[layout.dead], 'DELETE'] })
@@ -64,7 +64,7 @@ async function deleteDead(
   noteNotFound(layout, notFound)
 }
 
-function lossOf({ name }: QueueLayout, count: number): Loss {
+function lossOf({ name }: QueueLayout, count: number): Destruction {
   const line = `Would delete ${counted(count, 'dead letter')} of queue '${name}' for good`
   return { question: count === 1 ? 'Delete it?' : 'Delete them?', lines: count > 0 ? [line] : [] }
 }

@@ -10,7 +10,7 @@ import type { QueueDeletion, QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { withAdmin, withQueue } from './arguments.ts'
 
 type DeleteOptions = CommonOptions & ConfirmOptions
@@ -40,7 +40,7 @@ export function register(queue: Command): void {
 async function findLoss(
   client: ClusterClient,
   { layout, topics, isWhole }: QueueDeletion,
-): Promise<Loss> {
+): Promise<Destruction> {
   const question = 'Delete it?'
   if (!isWhole) {
     const line = `Would delete what is left of queue '${layout.name}': ${topics.join(', ')}`

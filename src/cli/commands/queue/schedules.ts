@@ -17,7 +17,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
@@ -144,7 +144,10 @@ async function remove(
 ): Promise<void> {
   const what = `schedule '${name}' of queue '${queue}'`
   let exists = (await admin.schedules()).some((it) => it.name === name)
-  const loss: Loss = { question: 'Remove it?', lines: exists ? [`Would remove ${what}`] : [] }
+  const loss: Destruction = {
+    question: 'Remove it?',
+    lines: exists ? [`Would remove ${what}`] : [],
+  }
   if (await confirmed(options, () => loss)) {
     exists &&= await admin.removeSchedule(name)
     if (options.format === 'json') printJson({ queue, schedule: name, isRemoved: exists })

@@ -25,7 +25,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
@@ -99,7 +99,7 @@ async function lossOf(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
   inDirs: Awaited<ReturnType<typeof listLogDirMoves>>,
-): Promise<Loss> {
+): Promise<Destruction> {
   const names = new Set(partitions.map((it) => partitionName(it)))
   const moving = (await listReassignments(client)).filter((it) => names.has(partitionName(it)))
   const lines = [

@@ -29,7 +29,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { oneLine } from '../../output.ts'
@@ -147,7 +147,7 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
 }
 
 /** A replica that moves is copied before it is deleted, so only a lower replication factor loses a copy. */
-function lossOf(moves: readonly Move[], others: readonly Reassignment[]): Loss {
+function lossOf(moves: readonly Move[], others: readonly Reassignment[]): Destruction {
   const adding = new Map(others.map((it) => [partitionName(it), it.adding]))
   const lines = moves.flatMap(({ replicas, ...move }) => {
     const name = partitionName(move)

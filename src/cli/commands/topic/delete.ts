@@ -15,7 +15,7 @@ import { errorCodes } from '../../../protocol/index.ts'
 import { examples, note, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import { oneLine } from '../../output.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
@@ -87,7 +87,7 @@ async function lossOf(
   client: ClusterClient,
   names: readonly string[],
   { dryRun, ifExists }: DeleteOptions,
-): Promise<Loss> {
+): Promise<Destruction> {
   const { topics } = await client.metadata(names)
   const existing = topics.filter(({ partitions }) => partitions.length > 0)
   const missing = topics.filter(({ partitions }) => partitions.length === 0)

@@ -14,7 +14,7 @@ import { errorCodes } from '../../../protocol/index.ts'
 import { examples, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, willAsk, withConfirmation } from '../../confirm.ts'
-import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
@@ -91,7 +91,7 @@ async function lossOf(
   client: ClusterClient,
   chosen: readonly TopicPartition[] | null,
   { unclean, dryRun }: ElectOptions,
-): Promise<Loss> {
+): Promise<Destruction> {
   const names = chosen && new Set(chosen.map((it) => partitionName(it)))
   const metadata = await client.metadata(chosen && [...new Set(chosen.map(({ topic }) => topic))])
   const topics = metadata.topics.map((topic) => ({

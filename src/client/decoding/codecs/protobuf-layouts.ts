@@ -35,7 +35,7 @@ export const VALUE = 'google.protobuf.Value'
 export const NULL_VALUE = 'google.protobuf.NullValue'
 
 /** A field of a message, or an extension of it. */
-export interface Member {
+export interface MessageField {
   readonly number: number
   /** As `consume` shows it. */
   readonly name: string
@@ -61,11 +61,11 @@ export interface Layout {
   readonly message: Message
   readonly fullName: string
   /** The fields in the schema's order, and then the extensions. */
-  readonly members: readonly Member[]
-  readonly byNumber: ReadonlyMap<number, Member>
+  readonly members: readonly MessageField[]
+  readonly byNumber: ReadonlyMap<number, MessageField>
   /** By the name that is shown, and by the one in the schema. */
-  readonly byName: ReadonlyMap<string, Member>
-  readonly byJsonName: ReadonlyMap<string, Member>
+  readonly byName: ReadonlyMap<string, MessageField>
+  readonly byJsonName: ReadonlyMap<string, MessageField>
 }
 
 export class Layouts {
@@ -109,7 +109,7 @@ function hasKnownType({ type }: Field): boolean {
 
 function layoutOf(message: Message, fields: readonly Field[]): Layout {
   const { fullName } = placeOf(message)
-  const byName = new Map<string, Member>()
+  const byName = new Map<string, MessageField>()
   const members = fields.map((field) => {
     if (!hasKnownType(field)) {
       throw new Error(`the type ${field.type.name} of ${fullName}.${field.name} is unknown`)
@@ -137,7 +137,7 @@ function shownName(field: Field, owner: string): string {
   return field.extendee ? `.${placeOf(field).fullName.slice(0, -name.length)}${name}` : name
 }
 
-function memberOf(field: Field, name: string): Member {
+function memberOf(field: Field, name: string): MessageField {
   const message = messageOf(field)
   const enumType = field.type.target?.kind === 'enum' ? field.type.target : undefined
   const isRepeated = field.label === 'repeated'

@@ -18,7 +18,7 @@ import {
   standsForItsField,
 } from './protobuf-known.ts'
 import { NULL_VALUE, VALUE } from './protobuf-layouts.ts'
-import type { Layouts, Member } from './protobuf-layouts.ts'
+import type { Layouts, MessageField } from './protobuf-layouts.ts'
 import { Decoded, isZero, readMessage } from './protobuf-reader.ts'
 import type { Value } from './protobuf-reader.ts'
 
@@ -55,7 +55,10 @@ export class Printer {
     return entries
   }
 
-  #isShown({ hasPresence, isRepeated }: Member, values: readonly Value[] | undefined): boolean {
+  #isShown(
+    { hasPresence, isRepeated }: MessageField,
+    values: readonly Value[] | undefined,
+  ): boolean {
     if (values === undefined) return !hasPresence && !this.#isProtoJson
     return !this.#isProtoJson || hasPresence || isRepeated || !values.every(isZero)
   }
@@ -82,7 +85,7 @@ export class Printer {
     return objectText([['@type', JSON.stringify(url)], ...entries])
   }
 
-  #member(message: Decoded, member: Member, depth: number): string {
+  #member(message: Decoded, member: MessageField, depth: number): string {
     if (!member.isRepeated) return this.#value(member, message.get(member), depth)
     const values = message.values.get(member) ?? []
     // Our form follows the text of the schema, which may declare the entry as a message.
@@ -107,7 +110,11 @@ export class Printer {
   }
 
   /** @param value undefined for a message that is not set */
-  #value({ message, enumType, scalar }: Member, value: Value | undefined, depth: number): string {
+  #value(
+    { message, enumType, scalar }: MessageField,
+    value: Value | undefined,
+    depth: number,
+  ): string {
     if (message) {
       return this.message(
         value instanceof Decoded ? value : new Decoded(this.#layouts.of(message)),

@@ -3,7 +3,7 @@ import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { present } from '../../../base/index.ts'
 import { indexOf } from '../../../formats/protobuf/index.ts'
 import { DEPTH_MAX } from './protobuf-layouts.ts'
-import type { Layout, Layouts, Member } from './protobuf-layouts.ts'
+import type { Layout, Layouts, MessageField } from './protobuf-layouts.ts'
 
 /** An integer of 64 bits is a bigint, and an enum a number. */
 export type Scalar = number | bigint | boolean | string | Uint8Array
@@ -13,7 +13,7 @@ export type Value = Scalar | Decoded
 export class Decoded {
   readonly layout: Layout
   /** A field that is not repeated has one value. A map is a list of its entries. */
-  readonly values = new Map<Member, Value[]>()
+  readonly values = new Map<MessageField, Value[]>()
   /** The fields that the schema does not know, each with its tag. */
   readonly unknown: Uint8Array[] = []
 
@@ -22,7 +22,7 @@ export class Decoded {
   }
 
   /** The value of a field that is not repeated, or its zero. Undefined for a message that is not set. */
-  get(member: Member | undefined): Value | undefined {
+  get(member: MessageField | undefined): Value | undefined {
     return member && (this.values.get(member)?.[0] ?? zeroOf(member))
   }
 
@@ -37,7 +37,7 @@ export class Decoded {
   }
 }
 
-function zeroOf({ message, enumType, scalar }: Member): Scalar | undefined {
+function zeroOf({ message, enumType, scalar }: MessageField): Scalar | undefined {
   if (message) return undefined
   if (enumType) return enumType.values[0]?.number ?? 0
   if (scalar === 'string') return ''
@@ -118,7 +118,7 @@ class Reader {
   }
 
   /** A second occurrence of a message that is not repeated is merged into the first. */
-  #message(outer: Decoded, member: Member, end: number, depth: number): Decoded {
+  #message(outer: Decoded, member: MessageField, end: number, depth: number): Decoded {
     const earlier = member.isRepeated ? undefined : outer.get(member)
     const layout = this.#layouts.of(present(member.message, 'the type of a message field'))
     const decoded = earlier instanceof Decoded ? earlier : new Decoded(layout)
@@ -128,7 +128,7 @@ class Reader {
     return decoded
   }
 
-  #packed(into: Decoded, member: Member): void {
+  #packed(into: Decoded, member: MessageField): void {
     const input = this.#input
     const end = this.#endOfValue()
     while (input.pos < end) {
@@ -149,13 +149,13 @@ class Reader {
     return end
   }
 
-  #scalar({ scalar, verifiesUtf8 }: Member): Scalar {
+  #scalar({ scalar, verifiesUtf8 }: MessageField): Scalar {
     return scalar === 'string' ? this.#input.string(verifiesUtf8) : this.#input[scalar]()
   }
 }
 
 /** False for a number that a closed enum lacks, and for the entry of a map with such a number. */
-function isListed({ enumType, isClosedEnum, isMap }: Member, value: Value): boolean {
+function isListed({ enumType, isClosedEnum, isMap }: MessageField, value: Value): boolean {
   if (isMap && value instanceof Decoded) {
     const inner = value.layout.byNumber.get(2)
     return !inner?.isClosedEnum || value.values.has(inner) || value.unknown.length === 0
@@ -163,7 +163,7 @@ function isListed({ enumType, isClosedEnum, isMap }: Member, value: Value): bool
   return !isClosedEnum || indexOf(enumType?.values ?? []).byNumber.has(Number(value))
 }
 
-function add({ values }: Decoded, member: Member, value: Value): void {
+function add({ values }: Decoded, member: MessageField, value: Value): void {
   const earlier = values.get(member)
   if (earlier && member.isRepeated) return void earlier.push(value)
   for (const other of member.oneof ? values.keys() : []) {

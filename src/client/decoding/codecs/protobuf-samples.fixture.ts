@@ -6,7 +6,7 @@ import type { Loaded, Message, Oneof } from '../../../formats/protobuf/index.ts'
 import { allMessages, isMapEntry } from '../../../formats/protobuf/tree.ts'
 import { objectText } from '../values.ts'
 import { Layouts, VALUE } from './protobuf-layouts.ts'
-import type { Member } from './protobuf-layouts.ts'
+import type { MessageField } from './protobuf-layouts.ts'
 import { DOUBLES, FLOATS, several, TEXTS } from './samples.fixture.ts'
 import type { Sample } from './samples.fixture.ts'
 
@@ -93,7 +93,7 @@ class RecordMaker {
     return objectText(entries)
   }
 
-  #member(member: Member, depth: number): string | null {
+  #member(member: MessageField, depth: number): string | null {
     if (!member.isRepeated) return this.#value(member, depth)
     const count = several(this.#prng, TEXTS)
     if (!member.isMap) return `[${count.flatMap(() => this.#value(member, depth) ?? []).join()}]`
@@ -109,7 +109,7 @@ class RecordMaker {
     return objectText(Object.entries(Object.fromEntries(pairs)))
   }
 
-  #value({ message, enumType, isClosedEnum, scalar }: Member, depth: number): string | null {
+  #value({ message, enumType, isClosedEnum, scalar }: MessageField, depth: number): string | null {
     const prng = this.#prng
     if (message) return this.message(message, depth + 1)
     if (enumType)

@@ -20,7 +20,7 @@ import {
   STRUCT,
 } from './protobuf-known.ts'
 import { DEPTH_MAX, NULL_VALUE, VALUE } from './protobuf-layouts.ts'
-import type { Layout, Layouts, Member } from './protobuf-layouts.ts'
+import type { Layout, Layouts, MessageField } from './protobuf-layouts.ts'
 import { isZero } from './protobuf-reader.ts'
 import type { Scalar } from './protobuf-reader.ts'
 
@@ -122,7 +122,7 @@ class Writer {
     }
   }
 
-  #map({ number, message }: Member, given: JsonObject, place: Place): void {
+  #map({ number, message }: MessageField, given: JsonObject, place: Place): void {
     const [key, value] = message ? this.#layouts.of(message).members : []
     if (key === undefined || value === undefined) throw cannotHold(place.path, given)
     for (const [name, item] of given) {
@@ -135,7 +135,7 @@ class Writer {
     }
   }
 
-  #list(member: Member, given: Json, place: Place): void {
+  #list(member: MessageField, given: Json, place: Place): void {
     if (!isJsonArray(given)) throw cannotHold(place.path, given)
     const isPacked = member.isPacked && given.length > 0
     if (isPacked) this.#output.tag(member.number, WireType.LengthDelimited).fork()
@@ -148,7 +148,7 @@ class Writer {
   }
 
   /** Writes a tag and a value. */
-  #one(member: Member, given: Json, place: Place, storesZero = true): void {
+  #one(member: MessageField, given: Json, place: Place, storesZero = true): void {
     const output = this.#output
     const { number, wireType, message } = member
     if (message === undefined) {
@@ -164,7 +164,7 @@ class Writer {
     else output.tag(number, WireType.EndGroup)
   }
 
-  #scalar({ scalar }: Member, value: Scalar): void {
+  #scalar({ scalar }: MessageField, value: Scalar): void {
     // `scalarOf` has given the value the type that this method takes.
     this.#output[scalar](value as never)
   }
@@ -184,7 +184,7 @@ function structuredField(fullName: string, given: Json): string {
 function valuesOf(layout: Layout, given: JsonObject, { path, form }: Place) {
   const { byName, byJsonName, message } = layout
   const [first, second] = form === 'protoJson' ? [byJsonName, byName] : [byName, byJsonName]
-  const values = new Map<Member, [name: string, value: Json]>()
+  const values = new Map<MessageField, [name: string, value: Json]>()
   const taken = new Map<object, string>()
   for (const [name, value] of given) {
     const member = first.get(name) ?? second.get(name)
@@ -203,12 +203,12 @@ function valuesOf(layout: Layout, given: JsonObject, { path, form }: Place) {
 }
 
 /** For any other field, null says that it is not set. */
-function holdsNull({ message, enumType, isRepeated }: Member): boolean {
+function holdsNull({ message, enumType, isRepeated }: MessageField): boolean {
   const type = message ?? enumType
   return !isRepeated && type !== undefined && [VALUE, NULL_VALUE].includes(placeOf(type).fullName)
 }
 
-function scalarOf(member: Member, given: Json, path: string): Scalar {
+function scalarOf(member: MessageField, given: Json, path: string): Scalar {
   const { enumType } = member
   const value = enumType ? enumNumberOf(member, given) : plainScalarOf(member, given)
   if (value !== null) return value
@@ -216,7 +216,7 @@ function scalarOf(member: Member, given: Json, path: string): Scalar {
   throw cannotHold(path, given, names && `wanted one of ${names}`)
 }
 
-function enumNumberOf(member: Member, given: Json): Scalar | null {
+function enumNumberOf(member: MessageField, given: Json): Scalar | null {
   const { byName, byNumber } = indexOf(member.enumType?.values ?? [])
   if (typeof given === 'string') return byName.get(given)?.number ?? null
   if (given === null) return byName.get('NULL_VALUE')?.number ?? null
@@ -225,7 +225,7 @@ function enumNumberOf(member: Member, given: Json): Scalar | null {
 }
 
 /** Every number may be given as a string. */
-function plainScalarOf({ scalar }: Member, given: Json): Scalar | null {
+function plainScalarOf({ scalar }: MessageField, given: Json): Scalar | null {
   if (scalar === 'bool') return typeof given === 'boolean' ? given : null
   if (scalar === 'string') return typeof given === 'string' && given.isWellFormed() ? given : null
   if (scalar === 'bytes') return typeof given === 'string' ? bytesOfBase64(given) : null

@@ -10,7 +10,7 @@ import { OutputLimit } from '../output-limit.ts'
 import type { Codec, FieldType, Schema } from '../schema.ts'
 import { isWrapper } from './protobuf-known.ts'
 import { Layouts } from './protobuf-layouts.ts'
-import type { Member } from './protobuf-layouts.ts'
+import type { MessageField } from './protobuf-layouts.ts'
 import { Printer } from './protobuf-printer.ts'
 import { readMessage } from './protobuf-reader.ts'
 import type { Decoded } from './protobuf-reader.ts'
@@ -44,7 +44,7 @@ export function protobufCodec({ text, references, message }: Schema, isProtoJson
   }
 }
 
-function kindOf(layouts: Layouts, member: Member): FieldType['kind'] {
+function kindOf(layouts: Layouts, member: MessageField): FieldType['kind'] {
   const { scalar, message, enumType, isRepeated } = member
   if (isRepeated) return 'json'
   if (message !== undefined) {

@@ -19,7 +19,7 @@ export interface Topic {
   namedBy: readonly Topic[] | null
 }
 
-export interface Member {
+export interface IndexedMember {
   readonly subscriber: Subscriber
   /** The topics of its subscription that exist. Members may share this list. */
   readonly topics: readonly Topic[]
@@ -37,7 +37,7 @@ interface Subscription {
 }
 
 export class IndexedGroup {
-  readonly members: readonly Member[]
+  readonly members: readonly IndexedMember[]
   readonly topics: Topic[] = []
   readonly #topicOf: TopicLookup
   readonly #byName = new Map<string, Topic | null>()
@@ -104,7 +104,7 @@ export class IndexedGroup {
     return topic
   }
 
-  #memberOf(subscriber: Subscriber, topics: readonly Topic[]): Member {
+  #memberOf(subscriber: Subscriber, topics: readonly Topic[]): IndexedMember {
     const held: number[] = []
     let count = 0
     subscriber.target.forEach((partitions, topicId) => {

@@ -7,9 +7,9 @@
 import { present } from '../../../base/index.ts'
 import type { Assignor } from './assignment.ts'
 import { IndexedGroup } from './indexed-group.ts'
-import type { Member } from './indexed-group.ts'
+import type { IndexedMember } from './indexed-group.ts'
 
-type Taker = Pick<Member, 'held' | 'slots'>
+type Taker = Pick<IndexedMember, 'held' | 'slots'>
 
 export const assignSimple: Assignor = (subscribers, topicOf) => {
   const indexed = new IndexedGroup(subscribers, topicOf)

@@ -8,7 +8,7 @@ import type { Assignor } from './assignment.ts'
 import { addEdge, Vertex, solveFlow } from './min-cost-flow.ts'
 import type { Edge } from './min-cost-flow.ts'
 import { IndexedGroup } from './indexed-group.ts'
-import type { Member, Topic } from './indexed-group.ts'
+import type { IndexedMember, Topic } from './indexed-group.ts'
 
 export const assignUniform: Assignor = (subscribers, topicOf) => {
   const indexed = new IndexedGroup(subscribers, topicOf)
@@ -80,7 +80,7 @@ class Pools {
   }
 
   /** Links the member to its pools, and lets it keep what it holds for now. */
-  enter({ topics, held, slots }: Member): Vertex {
+  enter({ topics, held, slots }: IndexedMember): Vertex {
     const vertex = new Vertex()
     for (const pool of this.#ofSubscription.get(topics) ?? []) pool.current = addEdge(vertex, pool)
     for (const slot of held) {
@@ -94,7 +94,7 @@ class Pools {
   }
 
   /** Frees the last of the member's slots in each pool of which it holds too many. */
-  takeBack({ slots }: Member, edges: ReadonlyArray<Edge<Pool>>): void {
+  takeBack({ slots }: IndexedMember, edges: ReadonlyArray<Edge<Pool>>): void {
     if (edges.every(({ held, count }) => held <= count)) return
     for (const edge of edges) edge.pool.current = edge
     for (const slot of slots.splice(0).toReversed()) {

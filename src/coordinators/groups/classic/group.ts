@@ -50,7 +50,7 @@ export const NO_BYTES: Buffer = Buffer.alloc(0)
  */
 export type Protocol = ClassicProtocol
 
-export interface Member {
+export interface ClassicGroupMember {
   readonly memberId: string
   /** Set for static members only (KIP-345). */
   readonly groupInstanceId: string | null
@@ -87,7 +87,7 @@ export interface Group {
   generationId: number
   leaderId: string | null
   /** In the order of joining. Changed only by members.ts. */
-  readonly members: Map<string, Member>
+  readonly members: Map<string, ClassicGroupMember>
   /** groupInstanceId → memberId */
   readonly staticMembers: Map<string, string>
   /** Member ids that were handed out to clients that have not yet joined with them. */
@@ -202,7 +202,7 @@ export function selectProtocol(group: Group): string {
 }
 
 /** The member's metadata for the group's protocol. */
-export function metadataOf(member: Member, protocolName: string): Buffer {
+export function metadataOf(member: ClassicGroupMember, protocolName: string): Buffer {
   const protocol = member.protocols.find(({ name }) => name === protocolName)
   assert(protocol !== undefined, `Member '${member.memberId}' does not support '${protocolName}'`)
   return protocol.metadata

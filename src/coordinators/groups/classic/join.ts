@@ -13,7 +13,7 @@ import type { GroupStep } from '../kind.ts'
 import { forgetRefusedMember, noteRefusedMember } from '../refused-members.ts'
 import { checkGroupId, routed } from '../request.ts'
 import { isLeader, newGroup, NO_BYTES, supportsProtocols } from './group.ts'
-import type { Group, JoinAnswer, JoinEvent, Member, Protocol } from './group.ts'
+import type { Group, JoinAnswer, JoinEvent, ClassicGroupMember, Protocol } from './group.ts'
 import {
   addMember,
   hasSameProtocols,
@@ -211,7 +211,7 @@ function joinAsKnown(step: GroupStep, group: Group, event: JoinEvent): void {
   }
 }
 
-function rejoin(step: GroupStep, group: Group, member: Member, event: JoinEvent): void {
+function rejoin(step: GroupStep, group: Group, member: ClassicGroupMember, event: JoinEvent): void {
   const { rebalanceTimeoutMs, sessionTimeoutMs } = event.call
   const protocols = copyProtocols(event)
   updateMember(group, member, { protocols, rebalanceTimeoutMs, sessionTimeoutMs })
@@ -221,7 +221,7 @@ function rejoin(step: GroupStep, group: Group, member: Member, event: JoinEvent)
 
 function addAndRebalance(step: GroupStep, group: Group, event: JoinEvent, memberId: string): void {
   const { call, context } = event
-  const member: Member = {
+  const member: ClassicGroupMember = {
     memberId,
     groupInstanceId: call.groupInstanceId,
     clientId: context.clientId,
@@ -245,7 +245,12 @@ function addAndRebalance(step: GroupStep, group: Group, event: JoinEvent, member
 }
 
 /** Parks the member's JoinGroup. An earlier parked one gets an error: the client abandoned it. */
-function park(step: GroupStep, group: Group, member: Member, request: RequestId<JoinAnswer>): void {
+function park(
+  step: GroupStep,
+  group: Group,
+  member: ClassicGroupMember,
+  request: RequestId<JoinAnswer>,
+): void {
   const { memberId } = member
   answerJoin(step, group, member, joinRefusal(memberId, errorCodes.REBALANCE_IN_PROGRESS))
   setAwaitingJoin(group, member, request)

@@ -11,7 +11,7 @@ import type { Commit, DescribedGroup, GroupKind, GroupStep, GroupView } from '..
 import { describeRefusedMember } from '../refused-members.ts'
 import { afterPositionCheck } from '../request.ts'
 import { metadataOf, NO_BYTES, usesConsumerProtocol } from './group.ts'
-import type { Group, Member } from './group.ts'
+import type { Group, ClassicGroupMember } from './group.ts'
 import { heartbeat, leaveGroup, onLeave } from './heartbeat.ts'
 import { checkGroups } from './invariants.ts'
 import { joinGroup } from './join.ts'
@@ -148,7 +148,7 @@ function describe(group: Group): DescribedGroup {
 }
 
 function describeMember(
-  member: Member,
+  member: ClassicGroupMember,
   protocolName: string | null,
 ): DescribedGroup['members'][number] {
   return {
@@ -178,7 +178,7 @@ function checkCommit(step: GroupStep, group: Group, commit: Commit): number {
 /**
  * Returns the committing member, null if a non-member commits to an empty group, or an error code.
  */
-function memberOf(group: Group, call: Commit): Member | null | number {
+function memberOf(group: Group, call: Commit): ClassicGroupMember | null | number {
   const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId } = call
   if (generationId < 0 && group.state === 'Empty') return null
   if (isAnonymous(call)) return errorCodes.UNKNOWN_MEMBER_ID

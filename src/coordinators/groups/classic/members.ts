@@ -2,10 +2,10 @@
 import { assert, present } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
-import type { Group, JoinAnswer, Member, Protocol } from './group.ts'
+import type { Group, JoinAnswer, ClassicGroupMember, Protocol } from './group.ts'
 
 /** Adds a member. The first one gives an empty group its protocol type, and leads it. */
-export function addMember(group: Group, member: Member): void {
+export function addMember(group: Group, member: ClassicGroupMember): void {
   const { memberId, groupInstanceId } = member
   if (groupInstanceId !== null) {
     const isKnown = group.staticMembers.has(groupInstanceId)
@@ -46,11 +46,11 @@ function firstMemberId(group: Group): string | null {
  *
  * @returns the member under its new id
  */
-export function renameStaticMember(group: Group, oldId: string, newId: string): Member {
+export function renameStaticMember(group: Group, oldId: string, newId: string): ClassicGroupMember {
   const old = present(group.members.get(oldId), `'${oldId}' is no member of '${group.groupId}'`)
   assert(old.groupInstanceId !== null, `Member '${oldId}' of '${group.groupId}' is not static`)
   assert(old.awaitingJoin === null && old.awaitingSync === null, `'${oldId}' awaits an answer`)
-  const renamed: Member = { ...old, memberId: newId, isNew: false }
+  const renamed: ClassicGroupMember = { ...old, memberId: newId, isNew: false }
   // Rebuild the map so that the member keeps its position in the join order.
   const members = [...group.members.values()]
   group.members.clear()
@@ -79,7 +79,7 @@ export function electJoinedLeader(group: Group): boolean {
 
 export function setAwaitingJoin(
   group: Group,
-  member: Member,
+  member: ClassicGroupMember,
   request: RequestId<JoinAnswer> | null,
 ): void {
   group.awaitingJoinCount += (request === null ? 0 : 1) - (member.awaitingJoin === null ? 0 : 1)
@@ -89,8 +89,8 @@ export function setAwaitingJoin(
 /** Updates a member from its latest JoinGroup request. */
 export function updateMember(
   group: Group,
-  member: Member,
-  update: Pick<Member, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
+  member: ClassicGroupMember,
+  update: Pick<ClassicGroupMember, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
 ): void {
   countProtocols(group, member.protocols, -1)
   member.protocols = update.protocols
@@ -117,7 +117,7 @@ export function validateMember(
   group: Group,
   memberId: string,
   groupInstanceId: string | null,
-): Member | number {
+): ClassicGroupMember | number {
   if (groupInstanceId !== null) {
     const current = group.staticMembers.get(groupInstanceId)
     if (current === undefined) return errorCodes.UNKNOWN_MEMBER_ID
@@ -127,7 +127,10 @@ export function validateMember(
 }
 
 /** True if `protocols` equal the member's current protocols, including order and metadata. */
-export function hasSameProtocols(member: Member, protocols: readonly Protocol[]): boolean {
+export function hasSameProtocols(
+  member: ClassicGroupMember,
+  protocols: readonly Protocol[],
+): boolean {
   return (
     member.protocols.length === protocols.length &&
     member.protocols.every((known, index) => {

@@ -18,7 +18,7 @@ import {
   rebalanceTimeoutMsOf,
   transition,
 } from './group.ts'
-import type { Group, JoinAnswer, Member, SyncAnswer } from './group.ts'
+import type { Group, JoinAnswer, ClassicGroupMember, SyncAnswer } from './group.ts'
 import { electJoinedLeader, removeMember, setAwaitingJoin } from './members.ts'
 import { appendGroup, ClassicGroups } from './stored.ts'
 
@@ -185,7 +185,7 @@ export function giveAssignments(
 export function scheduleSession(
   step: GroupStep,
   { groupId }: Group,
-  { memberId, sessionTimeoutMs }: Pick<Member, 'memberId' | 'sessionTimeoutMs'>,
+  { memberId, sessionTimeoutMs }: Pick<ClassicGroupMember, 'memberId' | 'sessionTimeoutMs'>,
 ): void {
   const onExpired = withGroup(groupId, (next, group) => onSessionExpired(next, group, memberId))
   step.schedule(timerKey('session', groupId, memberId), sessionTimeoutMs, onExpired)
@@ -212,11 +212,11 @@ function onSessionExpired(step: GroupStep, group: Group, memberId: string): void
  * A member cannot send heartbeats while it waits for a response, so its session does not expire. A
  * new member is the exception: its timer limits how long its first JoinGroup may wait.
  */
-function isExemptFromExpiry(member: Member): boolean {
+function isExemptFromExpiry(member: ClassicGroupMember): boolean {
   return !member.isNew && (member.awaitingJoin !== null || member.awaitingSync !== null)
 }
 
-function removeFailedMember(step: GroupStep, group: Group, member: Member): void {
+function removeFailedMember(step: GroupStep, group: Group, member: ClassicGroupMember): void {
   failParkedRequests(step, group, member, errorCodes.UNKNOWN_MEMBER_ID)
   removeMember(group, member.memberId)
   if (group.state === 'Stable' || group.state === 'CompletingRebalance') {
@@ -230,7 +230,7 @@ function removeFailedMember(step: GroupStep, group: Group, member: Member): void
 export function answerJoin(
   step: GroupStep,
   group: Group,
-  member: Member,
+  member: ClassicGroupMember,
   answer: JoinAnswer,
 ): void {
   if (member.awaitingJoin === null) return
@@ -239,7 +239,7 @@ export function answerJoin(
 }
 
 /** Answers the member's parked SyncGroup, if it has one. */
-export function answerSync(step: GroupStep, member: Member, answer: SyncAnswer): void {
+export function answerSync(step: GroupStep, member: ClassicGroupMember, answer: SyncAnswer): void {
   if (member.awaitingSync === null) return
   step.answer(member.awaitingSync, answer)
   member.awaitingSync = null
@@ -249,7 +249,7 @@ export function answerSync(step: GroupStep, member: Member, answer: SyncAnswer):
 export function failParkedRequests(
   step: GroupStep,
   group: Group,
-  member: Member,
+  member: ClassicGroupMember,
   errorCode: number,
 ): void {
   const knowsId = errorCode !== errorCodes.UNKNOWN_MEMBER_ID
@@ -266,7 +266,7 @@ export function syncRefusal(errorCode: number): SyncAnswer {
 }
 
 /** A successful JoinGroup response. Only the leader gets the list of members. */
-export function joined(group: Group, member: Member): JoinAnswer {
+export function joined(group: Group, member: ClassicGroupMember): JoinAnswer {
   return {
     errorCode: 0,
     generationId: group.generationId,
@@ -287,7 +287,7 @@ function membersForLeader(group: Group): JoinAnswer['members'] {
 }
 
 /** The answer of a SyncGroup: the member's assignment. */
-export function synced(group: Group, member: Member): SyncAnswer {
+export function synced(group: Group, member: ClassicGroupMember): SyncAnswer {
   return {
     errorCode: 0,
     protocolType: group.protocolType,

@@ -10,7 +10,7 @@ import type { GroupStep } from '../kind.ts'
 import { checkGroupId, forOneGroup } from '../request.ts'
 import type { Asked } from '../request.ts'
 import { isLeader, transition } from './group.ts'
-import type { Group, Member, SyncAnswer } from './group.ts'
+import type { Group, ClassicGroupMember, SyncAnswer } from './group.ts'
 import { validateMember } from './members.ts'
 import {
   answerSync,
@@ -62,7 +62,7 @@ export function onSync(step: GroupStep, { id, call }: Asked<Sync, SyncAnswer>): 
   }
 }
 
-function check(group: Group, call: Sync): Member | number {
+function check(group: Group, call: Sync): ClassicGroupMember | number {
   const member = validateMember(group, call.memberId, call.groupInstanceId)
   if (typeof member === 'number') return member
   if (call.generationId !== group.generationId) return errorCodes.ILLEGAL_GENERATION

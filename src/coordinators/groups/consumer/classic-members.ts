@@ -22,7 +22,7 @@ import {
   unknownTopics,
 } from './consumer-protocol.ts'
 import type { Named } from './consumer-protocol.ts'
-import type { ConsumerGroup, Member } from './group.ts'
+import type { ConsumerGroup, ConsumerGroupMember } from './group.ts'
 import {
   advance,
   awaitRequest,
@@ -155,7 +155,11 @@ function join(step: GroupStep, group: ConsumerGroup, joining: Joining): void {
  * A new coordinator may not know a topic yet that an earlier one has assigned. It cannot match the
  * name to the id, so a member that names an unknown topic still has all its partitions of such topics.
  */
-function ownedBy({ topics }: GroupStep, member: Member | undefined, named: Named): Assignment {
+function ownedBy(
+  { topics }: GroupStep,
+  member: ConsumerGroupMember | undefined,
+  named: Named,
+): Assignment {
   const owned = byTopicId(named, topics)
   if (member === undefined || unknownTopics(named, topics).length === 0) return owned
   const held = union(member.current.assigned, member.current.revoking)
@@ -174,7 +178,7 @@ function formerOf(
   step: GroupStep,
   group: ConsumerGroup,
   call: Joining['call'],
-): Member | undefined | number {
+): ConsumerGroupMember | undefined | number {
   const { memberId, groupInstanceId: instanceId } = call
   if (!migrationPolicy(step).mayMix) return errorCodes.INCONSISTENT_GROUP_PROTOCOL
   // Its epoch is no generation. Without its id it comes back as its own successor.
@@ -203,7 +207,7 @@ function heartbeat(step: GroupStep, group: ConsumerGroup, call: Beating): number
   return errorCodes.REBALANCE_IN_PROGRESS
 }
 
-function callerOf(group: ConsumerGroup, call: Beating): Member | number {
+function callerOf(group: ConsumerGroup, call: Beating): ConsumerGroupMember | number {
   const member = senderOf(group, call.memberId, call.groupInstanceId)
   if (typeof member === 'number') return member
   if (member.profile.classic === null) return errorCodes.UNKNOWN_MEMBER_ID

@@ -16,7 +16,7 @@ import { count, newEpochs, SubscribedTopics } from '../epochs/target.ts'
 import { NO_CURRENT_ASSIGNMENT, NO_PROFILE, STABLE } from './records.ts'
 import type { CurrentAssignment, Profile } from './records.ts'
 
-export interface Member {
+export interface ConsumerGroupMember {
   readonly memberId: string
   profile: Profile
   /** The names of its profile; null until that is loaded. */
@@ -57,7 +57,7 @@ type GroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable'
 export class ConsumerGroup {
   readonly groupId: string
   readonly epochs = newEpochs()
-  readonly members = new Map<string, Member>()
+  readonly members = new Map<string, ConsumerGroupMember>()
   /** The topics that each regular expression has matched. */
   readonly matches = new Map<string, ReadonlySet<string>>()
   readonly searches = new Map<string, Search>()
@@ -69,9 +69,9 @@ export class ConsumerGroup {
   hasTopicsRecord = false
 
   /** By instance id. */
-  readonly staticMembers = new Map<string, Member>()
+  readonly staticMembers = new Map<string, ConsumerGroupMember>()
   /** Who has each partition, also while giving it up. */
-  readonly owners = new Map<Uuid, Map<number, Member>>()
+  readonly owners = new Map<Uuid, Map<number, ConsumerGroupMember>>()
   readonly topics = new SubscribedTopics()
   /** How many members have each regular expression, want each assignor, know each protocol. */
   readonly regexCounts = new Map<string, number>()
@@ -92,11 +92,11 @@ export class ConsumerGroup {
     return 'Stable'
   }
 
-  isReconciled({ current }: Member): boolean {
+  isReconciled({ current }: ConsumerGroupMember): boolean {
     return current.state === STABLE && current.epoch === this.epochs.assignmentEpoch
   }
 
-  subscribes(member: Member, topic: string): boolean {
+  subscribes(member: ConsumerGroupMember, topic: string): boolean {
     return (
       member.names?.set.has(topic) === true ||
       this.matches.get(member.profile.regex)?.has(topic) === true
@@ -104,7 +104,7 @@ export class ConsumerGroup {
   }
 
   /** Returns the member, and adds it if this is the first of its records. */
-  admit(memberId: string): Member {
+  admit(memberId: string): ConsumerGroupMember {
     let member = this.members.get(memberId)
     if (member === undefined) {
       const blank = { profile: NO_PROFILE, current: NO_CURRENT_ASSIGNMENT, target: NO_PARTITIONS }
@@ -114,13 +114,13 @@ export class ConsumerGroup {
     return member
   }
 
-  remove(member: Member): void {
+  remove(member: ConsumerGroupMember): void {
     this.setCurrentAssignment(member, NO_CURRENT_ASSIGNMENT)
     this.#count(member, -1)
     this.members.delete(member.memberId)
   }
 
-  setProfile(member: Member, profile: Profile): void {
+  setProfile(member: ConsumerGroupMember, profile: Profile): void {
     this.#count(member, -1)
     const key = JSON.stringify(profile.topicNames)
     const sorted = profile.topicNames
@@ -129,7 +129,7 @@ export class ConsumerGroup {
     this.#count(member, 1)
   }
 
-  #count(member: Member, by: 1 | -1): void {
+  #count(member: ConsumerGroupMember, by: 1 | -1): void {
     const { names, profile } = member
     if (names === null) return
     names.memberCount += by
@@ -150,7 +150,7 @@ export class ConsumerGroup {
     }
   }
 
-  setCurrentAssignment(member: Member, current: CurrentAssignment): void {
+  setCurrentAssignment(member: ConsumerGroupMember, current: CurrentAssignment): void {
     changeOwned(this.owners, member, member.current.since, current.since)
     member.current = current
   }

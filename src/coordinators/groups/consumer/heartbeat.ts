@@ -31,7 +31,7 @@ import {
   predecessorOf,
   refusal,
 } from '../epochs/members.ts'
-import type { Refusal } from '../epochs/members.ts'
+import type { MemberRefusal } from '../epochs/members.ts'
 import { awaitReconnect } from '../epochs/timeouts.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
@@ -40,7 +40,7 @@ import type { Asked } from '../request.ts'
 import { checkForm, checkRegex } from './validation.ts'
 import type { Heartbeat } from './validation.ts'
 import { ConsumerGroup } from './group.ts'
-import type { Member } from './group.ts'
+import type { ConsumerGroupMember } from './group.ts'
 import {
   advance,
   addOrUpdateMember,
@@ -96,7 +96,7 @@ export function onHeartbeat(step: GroupStep, beat: Beat): void {
 }
 
 /** Returns null if it has seen to the answer. */
-function decide(step: GroupStep, beat: Beat): Refusal | null {
+function decide(step: GroupStep, beat: Beat): MemberRefusal | null {
   const { call } = beat
   const group = consumerGroup(step, call.groupId)
   if (call.memberEpoch === JOINS) {
@@ -133,7 +133,7 @@ function decide(step: GroupStep, beat: Beat): Refusal | null {
 }
 
 /** The first member of the new protocol joins. The id may have a group of another kind. */
-function found(step: GroupStep, beat: Beat): Refusal | null {
+function found(step: GroupStep, beat: Beat): MemberRefusal | null {
   const { groupId, instanceId, subscribedTopicRegex } = beat.call
   const blank = new ConsumerGroup(groupId)
   const refused = checkRegex(blank, subscribedTopicRegex ?? '')
@@ -174,8 +174,8 @@ function stay(
   step: GroupStep,
   beat: Beat,
   known: ConsumerGroup,
-  former: Member | undefined,
-): Refusal | null {
+  former: ConsumerGroupMember | undefined,
+): MemberRefusal | null {
   const { call, context } = beat
   const { groupId, memberId, topicPartitions } = call
   const before = former?.profile ?? NO_PROFILE
@@ -189,7 +189,8 @@ function stay(
     hasResubscribed: !isSameSubscription(before, profile),
   }
   const withMember =
-    (stage: (next: GroupStep, group: ConsumerGroup, member: Member) => void) => (next: GroupStep) =>
+    (stage: (next: GroupStep, group: ConsumerGroup, member: ConsumerGroupMember) => void) =>
+    (next: GroupStep) =>
       stage(next, ...writtenMember(next, groupId, memberId))
   addOrUpdateMember(step, known, memberId, profile, former)
   inSteps(
@@ -233,7 +234,7 @@ function answer(
   step: GroupStep,
   { id, call, context }: Beat,
   group: ConsumerGroup,
-  member: Member,
+  member: ConsumerGroupMember,
   held: CurrentAssignment,
 ): void {
   startSession(step, group.groupId, member)
@@ -278,7 +279,11 @@ function failing({ id, call }: Beat) {
  * Holding the answer back until there is news would need no heartbeats at all. But a
  * connection serves one request at a time, so the member's commits would wait behind it.
  */
-function heartbeatIntervalMs(step: GroupStep, group: ConsumerGroup, member: Member): number {
+function heartbeatIntervalMs(
+  step: GroupStep,
+  group: ConsumerGroup,
+  member: ConsumerGroupMember,
+): number {
   const usualMs = usualIntervalMs(
     step,
     'consumer',

@@ -12,7 +12,7 @@ import { cancelTimers, removeAfter } from '../epochs/timeouts.ts'
 import type { Roster } from '../epochs/timeouts.ts'
 import type { GroupStep } from '../kind.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
-import type { ConsumerGroup, Member } from './group.ts'
+import type { ConsumerGroup, ConsumerGroupMember } from './group.ts'
 import { nextCurrentAssignment } from './reconcile.ts'
 import type { Report } from './reconcile.ts'
 import {
@@ -28,7 +28,7 @@ import type { Profile } from './records.ts'
 import { consumerGroup, writtenMember } from './stored.ts'
 import { chosenAssignor, raiseGroupEpoch } from './target.ts'
 
-export const roster: Roster<Member> = {
+export const roster: Roster<ConsumerGroupMember> = {
   type: 'consumer',
   find: (step, groupId, memberId) => consumerGroup(step, groupId)?.members.get(memberId),
   remove: (step, groupId, { memberId }) => {
@@ -60,7 +60,7 @@ export function addOrUpdateMember(
   group: ConsumerGroup,
   memberId: string,
   profile: Profile,
-  former: Member | undefined,
+  former: ConsumerGroupMember | undefined,
 ): void {
   const { groupId } = group
   const before = former?.profile ?? NO_PROFILE
@@ -130,7 +130,7 @@ function changesAssignor(
 export function advance(
   step: GroupStep,
   group: ConsumerGroup,
-  member: Member,
+  member: ConsumerGroupMember,
   report: Report,
 ): void {
   const current = nextCurrentAssignment(group, member, report, step.topics)
@@ -148,7 +148,7 @@ export function advance(
 export function startSession(
   step: GroupStep,
   groupId: string,
-  { memberId, profile }: Pick<Member, 'memberId' | 'profile'>,
+  { memberId, profile }: Pick<ConsumerGroupMember, 'memberId' | 'profile'>,
 ): void {
   const timeoutMs =
     profile.classic?.sessionTimeoutMs ??
@@ -157,10 +157,14 @@ export function startSession(
 }
 
 /** A member that must give up partitions has its rebalance timeout for that. */
-export function awaitRevocation(step: GroupStep, groupId: string, member: Member): void {
+export function awaitRevocation(
+  step: GroupStep,
+  groupId: string,
+  member: ConsumerGroupMember,
+): void {
   const { memberId, profile, current } = member
   if (current.state !== UNREVOKED || profile.classic !== null) return
-  const isLate = ({ current: now }: Member) =>
+  const isLate = ({ current: now }: ConsumerGroupMember) =>
     now.state === UNREVOKED && now.epoch === current.epoch
   removeAfter(step, roster, groupId, memberId, 'revocation', profile.rebalanceTimeoutMs, isLate)
 }
@@ -169,13 +173,14 @@ export function awaitRevocation(step: GroupStep, groupId: string, member: Member
 export function awaitRequest(
   step: GroupStep,
   groupId: string,
-  member: Member,
+  member: ConsumerGroupMember,
   request: 'join' | 'sync',
 ): void {
   // Heartbeats that are told to join again must not put the time off.
   if (request === 'join' && member.awaited === 'join') return
   member.awaited = request
-  const isLate = ({ awaited, profile }: Member) => awaited !== null && profile.classic !== null
+  const isLate = ({ awaited, profile }: ConsumerGroupMember) =>
+    awaited !== null && profile.classic !== null
   removeAfter(
     step,
     roster,
@@ -191,7 +196,7 @@ export function awaitRequest(
 export function removeMembers(
   step: GroupStep,
   group: ConsumerGroup,
-  members: readonly Member[],
+  members: readonly ConsumerGroupMember[],
 ): void {
   if (members.length === 0) return
   const { groupId } = group

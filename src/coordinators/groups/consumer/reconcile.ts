@@ -19,7 +19,7 @@ import {
 } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import { epochsOf } from '../epochs/members.ts'
-import type { ConsumerGroup, Member } from './group.ts'
+import type { ConsumerGroup, ConsumerGroupMember } from './group.ts'
 import { STABLE, UNRELEASED, UNREVOKED } from './records.ts'
 import type { CurrentAssignment } from './records.ts'
 
@@ -35,7 +35,7 @@ export interface Report {
 /** Returns what the member's current assignment becomes, or null if nothing changes. */
 export function nextCurrentAssignment(
   group: ConsumerGroup,
-  member: Member,
+  member: ConsumerGroupMember,
   report: Report,
   topics: TopicsView,
 ): CurrentAssignment | null {
@@ -74,12 +74,17 @@ export function nextCurrentAssignment(
 }
 
 /** True if a partition for which the member waits has become free. */
-export function canTakeMore(group: ConsumerGroup, member: Member): boolean {
+export function canTakeMore(group: ConsumerGroup, member: ConsumerGroupMember): boolean {
   const awaited = difference(member.target, member.current.assigned)
   return filtered(awaited, (topicId, index) => isFreeFor(group, member, topicId, index)).size > 0
 }
 
-function isFreeFor(group: ConsumerGroup, member: Member, topicId: Uuid, index: number): boolean {
+function isFreeFor(
+  group: ConsumerGroup,
+  member: ConsumerGroupMember,
+  topicId: Uuid,
+  index: number,
+): boolean {
   return (group.owners.get(topicId)?.get(index) ?? member) === member
 }
 

@@ -12,10 +12,10 @@ import type { RecordRules } from '../epochs/stored.ts'
 import { readTarget } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import { ConsumerGroup } from './group.ts'
-import type { Member } from './group.ts'
+import type { ConsumerGroupMember } from './group.ts'
 import { NO_CURRENT_ASSIGNMENT, readCurrentAssignment, readProfile } from './records.ts'
 
-const RULES: RecordRules<ConsumerGroup, Member> = {
+const RULES: RecordRules<ConsumerGroup, ConsumerGroupMember> = {
   types: recordTypes,
   create: (groupId) => new ConsumerGroup(groupId),
   setGroupEpoch({ epochs }, value) {
@@ -41,7 +41,7 @@ const RULES: RecordRules<ConsumerGroup, Member> = {
   },
 }
 
-export class ConsumerGroups extends StoredGroups<ConsumerGroup, Member> {
+export class ConsumerGroups extends StoredGroups<ConsumerGroup, ConsumerGroupMember> {
   constructor() {
     super(RULES)
   }
@@ -56,7 +56,7 @@ export function writtenMember(
   step: GroupStep,
   groupId: string,
   memberId: string,
-): [ConsumerGroup, Member] {
+): [ConsumerGroup, ConsumerGroupMember] {
   const group = present(consumerGroup(step, groupId), 'A written group is in the state')
   return [group, present(group.members.get(memberId), 'A written member is in its group')]
 }

@@ -12,7 +12,7 @@ import type { Decoded } from '../../../wire/index.ts'
 import type { GroupConfig } from '../config.ts'
 import { excessOf, REGEXES_MAX } from '../epochs/heartbeat.ts'
 import { flawInCaller, JOINS, refusal } from '../epochs/members.ts'
-import type { Refusal } from '../epochs/members.ts'
+import type { MemberRefusal } from '../epochs/members.ts'
 import type { ConsumerGroup } from './group.ts'
 import { regexProblem } from './regex.ts'
 import { offeredAssignors } from './target.ts'
@@ -27,7 +27,7 @@ export function checkForm(
   call: Heartbeat,
   apiVersion: number,
   config: GroupConfig,
-): Refusal | null {
+): MemberRefusal | null {
   const closed = whyNotServed(config)
   if (closed !== null) return refusal('UNSUPPORTED_VERSION', closed)
   const getsId = apiVersion < OWN_ID_SINCE && call.memberEpoch === JOINS && call.memberId === ''
@@ -52,7 +52,7 @@ function flawInFields(call: Heartbeat): string | null {
 }
 
 /** @param regex the one that the member would have after this request */
-export function checkRegex(group: ConsumerGroup, regex: string): Refusal | null {
+export function checkRegex(group: ConsumerGroup, regex: string): MemberRefusal | null {
   if (regex === '' || group.matches.has(regex)) return null
   const excess = group.searches.get(regex)?.excess ?? null
   let flaw = excess === null ? null : `it matches ${excess}`

@@ -45,12 +45,12 @@ interface Caller {
   readonly rackId: string | null
 }
 
-export interface Refusal {
+export interface MemberRefusal {
   readonly errorCode: number
   readonly errorMessage: string
 }
 
-export function refusal(name: keyof typeof errorCodes, errorMessage: string): Refusal {
+export function refusal(name: keyof typeof errorCodes, errorMessage: string): MemberRefusal {
   return { errorCode: errorCodes[name], errorMessage }
 }
 
@@ -94,7 +94,7 @@ export function identify<Member extends EpochMember>(
   group: EpochGroup<Member>,
   { memberId, instanceId, memberEpoch }: Caller,
   ownsOnlyAssigned: (member: Member) => boolean,
-): Member | Refusal {
+): Member | MemberRefusal {
   const member = senderOf(group, memberId, instanceId)
   if (member === errorCodes.FENCED_INSTANCE_ID) {
     return refusal('FENCED_INSTANCE_ID', 'Another member has taken over the instance id.')
@@ -126,7 +126,7 @@ export function checkJoin(
   type: 'consumer' | 'streams',
   group: EpochGroup<EpochMember>,
   call: Caller,
-): Refusal | null {
+): MemberRefusal | null {
   const former = predecessorOf(group, call)
   if (former === undefined) return checkRoom(step, type, group.members.size)
   // A fenced member comes back under its id (KAFKA-19233).
@@ -144,7 +144,7 @@ export function checkRoom(
   { config }: GroupStep,
   type: 'consumer' | 'streams',
   memberCount: number,
-): Refusal | null {
+): MemberRefusal | null {
   const key = type === 'streams' ? 'group.streams.max.size' : 'group.consumer.max.size'
   const sizeMax = config.settings().get(key)
   if (memberCount < sizeMax) return null

@@ -25,13 +25,13 @@ import type { GroupTask } from './task-driver.ts'
 import { isListed, nameOf, withDeleting, withInitializing, without } from './state-partitions.ts'
 import { groupEpochRecord, statePartitionsRecord } from './records.ts'
 import { checkAdminCall, isRefusal, notFound, refusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 import { decideFor, deleteStates, initialize, summarize } from './state-driver.ts'
 import { findShareGroup, ShareGroup } from './stored.ts'
 
 type Alter = Decoded<typeof AlterShareGroupOffsetsRequest>
 
-const OK: Refusal = { errorCode: 0, errorMessage: null }
+const OK: ShareGroupRefusal = { errorCode: 0, errorMessage: null }
 const NOT_EMPTY = refusal(errorCodes.NON_EMPTY_GROUP)
 const UNKNOWN = refusal(errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
 
@@ -39,8 +39,8 @@ const UNKNOWN = refusal(errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
 async function administer<T>(
   groups: GroupCoordinator,
   groupId: string,
-  work: (task: GroupTask) => Promise<T | Refusal>,
-): Promise<T | Refusal> {
+  work: (task: GroupTask) => Promise<T | ShareGroupRefusal>,
+): Promise<T | ShareGroupRefusal> {
   return (
     checkAdminCall(groups.options.config, groupId) ?? runGroupTask(groups, groupId, 'admin', work)
   )
@@ -100,7 +100,7 @@ function planAlter(groups: GroupCoordinator, step: GroupStep, call: Alter) {
   return { topics, starts: new Map(valid.map((one) => [nameOf(one), one])) }
 }
 
-function checkStart(offset: number): Refusal | null {
+function checkStart(offset: number): ShareGroupRefusal | null {
   if (Number.isSafeInteger(offset) && offset >= -1) return null
   return refusal(errorCodes.INVALID_REQUEST, `Cannot start at offset ${offset}.`)
 }
@@ -131,7 +131,7 @@ export const deleteShareGroupOffsets = routed(DeleteShareGroupOffsetsApi, async 
 async function forget(
   task: GroupTask,
   isWanted: (topicId: Uuid) => boolean,
-): Promise<Map<Uuid, Refusal> | Refusal> {
+): Promise<Map<Uuid, ShareGroupRefusal> | ShareGroupRefusal> {
   const topicIds = await decideFor(task, (step, { id, members, statePartitions }) => {
     if (members.size > 0) return NOT_EMPTY
     const listed = [...statePartitions.keys()].filter(isWanted)
@@ -149,7 +149,10 @@ async function forget(
 }
 
 /** Works at any `share.version`, so that a cluster can be rid of a group that it does not serve. */
-export function deleteShareGroup(groups: GroupCoordinator, groupId: string): Promise<Refusal> {
+export function deleteShareGroup(
+  groups: GroupCoordinator,
+  groupId: string,
+): Promise<ShareGroupRefusal> {
   return runGroupTask(groups, groupId, 'admin', async (task) => {
     const results = await forget(task, () => true)
     const failure = isRefusal(results) ? results : [...results.values()].find(isRefusal)

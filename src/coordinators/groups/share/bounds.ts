@@ -13,7 +13,7 @@ import { appendTarget } from '../epochs/target.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { groupTombstones } from './records.ts'
 import { refusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 import { ShareGroups, shareGroupsOf } from './stored.ts'
 
 /**
@@ -38,7 +38,11 @@ export function expireUnused(step: GroupStep): void {
 }
 
 /** Call it in the step that would create a group. Counts over all shards of this broker. */
-export function checkRoom(groups: GroupCoordinator, step: GroupStep, id: string): Refusal | null {
+export function checkRoom(
+  groups: GroupCoordinator,
+  step: GroupStep,
+  id: string,
+): ShareGroupRefusal | null {
   const countMax = step.config.settings().get('max.broker.share.groups')
   const count = groups.states().reduce((sum, state) => sum + state.of(ShareGroups).groups.size, 0)
   if (count < countMax) return null

@@ -16,9 +16,9 @@ import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import { GroupTask } from './task-driver.ts'
 import { checkAdminCall, isRefusal, notFound, refusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 import { findShareGroup } from './stored.ts'
-import type { Member, ShareGroup } from './stored.ts'
+import type { ShareGroupMember, ShareGroup } from './stored.ts'
 import { ASSIGNOR } from './target.ts'
 
 type Described = Draft<typeof ShareGroupDescribeResponse>['groups'][number]
@@ -32,7 +32,7 @@ export function stateOf(group: ShareGroup): string {
 }
 
 export const shareGroupDescribe = routed(ShareGroupDescribeApi, async (groups, call) => {
-  const refuse = (groupIds: string[], { errorCode, errorMessage }: Refusal) =>
+  const refuse = (groupIds: string[], { errorCode, errorMessage }: ShareGroupRefusal) =>
     ShareGroupDescribeApi.refuse({ ...call, groupIds }, errorCode, errorMessage).groups
   const operations = call.includeAuthorizedOperations && {
     authorizedOperations: ALL_GROUP_OPERATIONS,
@@ -68,7 +68,7 @@ function describe(step: GroupStep, group: ShareGroup): Described {
   }
 }
 
-function describeMember(step: GroupStep, { memberId, subscription, current }: Member) {
+function describeMember(step: GroupStep, { memberId, subscription, current }: ShareGroupMember) {
   const { topics: subscribedTopicNames, ...client } = subscription
   const topicPartitions = topicsOf(current.assigned).flatMap((one) => {
     const topic = step.topics.byId(one.topicId)

@@ -27,9 +27,9 @@ import { awaitReconnect, hashWith, raiseEpoch, removeMember, restartSession } fr
 import { currentRecord, statePartitionsRecord, sortedNames, subscriptionRecord } from './records.ts'
 import type { Subscription } from './records.ts'
 import { checkFeature, notFound, refusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 import { findShareGroup, ShareGroup } from './stored.ts'
-import type { Member } from './stored.ts'
+import type { ShareGroupMember } from './stored.ts'
 import { nextTargetInMs, updateTarget } from './target.ts'
 import { startStateSync } from './state-sync-driver.ts'
 
@@ -70,13 +70,16 @@ export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups,
   return response
 })
 
-function answerWith(call: Heartbeat, { errorCode, errorMessage }: Refusal): HeartbeatResult {
+function answerWith(
+  call: Heartbeat,
+  { errorCode, errorMessage }: ShareGroupRefusal,
+): HeartbeatResult {
   return { response: ShareGroupHeartbeatApi.refuse(call, errorCode, errorMessage) }
 }
 
-function checkForm(call: Heartbeat): Refusal | null {
+function checkForm(call: Heartbeat): ShareGroupRefusal | null {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics } = call
-  const invalid = (why: string): Refusal => refusal(errorCodes.INVALID_REQUEST, why)
+  const invalid = (why: string): ShareGroupRefusal => refusal(errorCodes.INVALID_REQUEST, why)
   if (groupId.trim() === '') return invalid('The group id is empty.')
   if (memberId.trim() === '' || memberId.length > MEMBER_ID_LENGTH_MAX) {
     return invalid(`A member id must have 1 to ${MEMBER_ID_LENGTH_MAX} characters.`)
@@ -215,7 +218,7 @@ function reconcile(
   return { response, isStateSyncDue: !group.isResting }
 }
 
-function subscribedPart(step: GroupStep, { subscription, target }: Member) {
+function subscribedPart(step: GroupStep, { subscription, target }: ShareGroupMember) {
   const topicIds = new Set(subscription.topics.map((name) => step.topics.byName(name)?.id))
   return filtered(target, (topicId) => topicIds.has(topicId))
 }
@@ -224,7 +227,7 @@ function subscribedPart(step: GroupStep, { subscription, target }: Member) {
 function nextHeartbeatInMs(
   step: GroupStep,
   group: ShareGroup,
-  member: Member,
+  member: ShareGroupMember,
   hasPartitions: boolean,
 ): number {
   const usualMs = step.config.settingsOf(group.id).get('share.heartbeat.interval.ms')

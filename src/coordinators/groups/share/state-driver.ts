@@ -12,7 +12,7 @@ import { nameOf, withInitialized } from './state-partitions.ts'
 import type { SharePartition } from './state-partitions.ts'
 import { groupEpochRecord, statePartitionsRecord } from './records.ts'
 import { isRefusal, notFound, refusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 import { findShareGroup } from './stored.ts'
 import type { ShareGroup } from './stored.ts'
 
@@ -44,8 +44,8 @@ export function summarize<P extends SharePartition>(task: GroupTask, places: rea
 /** Like {@link GroupTask.decide}, for a group that must exist. */
 export function decideFor<T extends object>(
   task: GroupTask,
-  decide: (step: GroupStep, group: ShareGroup) => T | Refusal,
-): Promise<T | Refusal> {
+  decide: (step: GroupStep, group: ShareGroup) => T | ShareGroupRefusal,
+): Promise<T | ShareGroupRefusal> {
   return task.decide((step) => {
     const group = findShareGroup(step.state, task.groupId)
     return group === undefined ? notFound(step, task.groupId) : decide(step, group)
@@ -58,7 +58,10 @@ export function decideFor<T extends object>(
  * As in Apache Kafka the state epoch is a group epoch. But each attempt takes a new one, above that
  * of any state there is. So it fences the leaders, and all earlier attempts that are still under way.
  */
-export async function initialize(task: GroupTask, starts: readonly Start[]): Promise<Refusal[]> {
+export async function initialize(
+  task: GroupTask,
+  starts: readonly Start[],
+): Promise<ShareGroupRefusal[]> {
   const known = starts.filter(({ summary }) => summary.errorCode === 0)
   if (known.length === 0) return starts.map(({ summary }) => summary)
   const raised = await decideFor(task, (step, { id, epochs }) => {
@@ -71,7 +74,7 @@ export async function initialize(task: GroupTask, starts: readonly Start[]): Pro
 
   const { groupId } = task
   const states = task.groups.options.shareStates()
-  const results = await task.callEach(starts, async (start): Promise<Refusal> => {
+  const results = await task.callEach(starts, async (start): Promise<ShareGroupRefusal> => {
     const { topicId, partition, startOffset, summary } = start
     if (summary.errorCode !== 0) return summary
     return states.initialize(
@@ -93,10 +96,10 @@ export async function initialize(task: GroupTask, starts: readonly Start[]): Pro
 export async function deleteStates(
   task: GroupTask,
   topicIds: readonly Uuid[],
-): Promise<Map<Uuid, Refusal>> {
+): Promise<Map<Uuid, ShareGroupRefusal>> {
   const { groupId } = task
   const { options } = task.groups
-  const failures = new Map<Uuid, Refusal>()
+  const failures = new Map<Uuid, ShareGroupRefusal>()
   const topics = options.topics()
   // A cluster that is too small for that topic must still be able to delete the group.
   if (topics.byName(SHARE_STATE_TOPIC) === undefined) return failures

@@ -19,7 +19,7 @@ import { nameOf, partitionsIn } from './state-partitions.ts'
 import type { SharePartition } from './state-partitions.ts'
 import type { StatePartitions } from './records.ts'
 import { isRefusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 import { decideFor, initialize, summarize } from './state-driver.ts'
 import type { Start } from './state-driver.ts'
 import { findShareGroup } from './stored.ts'
@@ -104,7 +104,7 @@ function noteLoss(step: GroupStep, { id }: ShareGroup, lost: readonly ShareParti
 }
 
 /** Decides when a heartbeat may start the next state sync. */
-function rest(step: GroupStep, group: ShareGroup, failure: Refusal | undefined): void {
+function rest(step: GroupStep, group: ShareGroup, failure: ShareGroupRefusal | undefined): void {
   const { id } = group
   const isComplete = partitionsIn(group.statePartitions, 'initializing').length === 0
   group.failureCount = failure === undefined ? 0 : group.failureCount + 1

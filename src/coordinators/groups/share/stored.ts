@@ -13,7 +13,7 @@ import type { Current, StatePartitions, Subscription } from './records.ts'
 const NO_SUBSCRIPTION: Subscription = { rackId: null, clientId: '', clientHost: '', topics: [] }
 const NOTHING_YET: Current = { memberEpoch: 0, previousEpoch: -1, assigned: NO_PARTITIONS }
 
-export interface Member {
+export interface ShareGroupMember {
   readonly memberId: string
   subscription: Subscription
   target: Assignment
@@ -27,7 +27,7 @@ export interface Member {
 export class ShareGroup {
   readonly id: string
   readonly epochs = newEpochs()
-  readonly members = new Map<string, Member>()
+  readonly members = new Map<string, ShareGroupMember>()
   readonly subscribed = new SubscribedTopics()
   statePartitions: StatePartitions = new Map()
 
@@ -53,7 +53,7 @@ export class ShareGroup {
   }
 
   /** Returns the member, and adds it if this is the first of its records. */
-  admit(memberId: string): Member {
+  admit(memberId: string): ShareGroupMember {
     let member = this.members.get(memberId)
     if (member === undefined) {
       const blank = { subscription: NO_SUBSCRIPTION, target: NO_PARTITIONS, current: NOTHING_YET }
@@ -63,19 +63,19 @@ export class ShareGroup {
     return member
   }
 
-  remove(member: Member): void {
+  remove(member: ShareGroupMember): void {
     this.setSubscription(member, NO_SUBSCRIPTION)
     this.members.delete(member.memberId)
   }
 
-  setSubscription(member: Member, subscription: Subscription): void {
+  setSubscription(member: ShareGroupMember, subscription: Subscription): void {
     this.subscribed.count(member.subscription.topics, -1)
     member.subscription = subscription
     this.subscribed.count(subscription.topics, 1)
   }
 }
 
-const RULES: RecordRules<ShareGroup, Member> = {
+const RULES: RecordRules<ShareGroup, ShareGroupMember> = {
   types: { ...TYPES, profile: TYPES.subscription },
   create: (groupId) => new ShareGroup(groupId),
   setGroupEpoch({ epochs }, value) {
@@ -96,7 +96,7 @@ const RULES: RecordRules<ShareGroup, Member> = {
   },
 }
 
-export class ShareGroups extends StoredGroups<ShareGroup, Member> {
+export class ShareGroups extends StoredGroups<ShareGroup, ShareGroupMember> {
   constructor() {
     super(RULES)
   }

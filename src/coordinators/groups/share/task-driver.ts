@@ -7,7 +7,7 @@ import { TimeSlice } from '../../../io/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { GroupCoordinator, GroupsState, GroupStep } from '../kind.ts'
 import { refusal } from './refusals.ts'
-import type { Refusal } from './refusals.ts'
+import type { ShareGroupRefusal } from './refusals.ts'
 
 interface Queue {
   last: Promise<unknown>
@@ -31,15 +31,20 @@ export class GroupTask {
    * Takes a step, and resolves when it is committed. Refuses if the shard was loaded anew since the
    * first step, because another node may have coordinated the group meanwhile.
    */
-  async decide<T extends object>(decide: (step: GroupStep) => T | Refusal): Promise<T | Refusal> {
-    const outcome = await this.groups.handle<T | Refusal>(this.groupId, (step, request) => {
-      this.#state ??= step.state
-      const isSameState = this.#state === step.state
-      step.answerWhenCommitted(
-        request,
-        isSameState ? decide(step) : refusal(errorCodes.NOT_COORDINATOR),
-      )
-    })
+  async decide<T extends object>(
+    decide: (step: GroupStep) => T | ShareGroupRefusal,
+  ): Promise<T | ShareGroupRefusal> {
+    const outcome = await this.groups.handle<T | ShareGroupRefusal>(
+      this.groupId,
+      (step, request) => {
+        this.#state ??= step.state
+        const isSameState = this.#state === step.state
+        step.answerWhenCommitted(
+          request,
+          isSameState ? decide(step) : refusal(errorCodes.NOT_COORDINATOR),
+        )
+      },
+    )
     return outcome.ok ? outcome.response : refusal(outcome.errorCode)
   }
 

@@ -6,7 +6,7 @@ import { hurriedIntervalMs, usualIntervalMs } from '../epochs/heartbeat.ts'
 import { JOINS } from '../epochs/members.ts'
 import type { CallContext, GroupStep } from '../kind.ts'
 import { endpointsOf } from './endpoints.ts'
-import type { Member, StreamsGroup } from './group.ts'
+import type { StreamsGroupMember, StreamsGroup } from './group.ts'
 import type { CurrentTasks } from './records.ts'
 import { isSameRoles, listsOf } from './roles.ts'
 import type { Roles } from './roles.ts'
@@ -42,7 +42,7 @@ export function answerOf(
   step: GroupStep,
   { call, context, owned }: Asking,
   group: StreamsGroup,
-  member: Member,
+  member: StreamsGroupMember,
   held: CurrentTasks,
 ): HeartbeatAnswer {
   const settings = step.config.settingsOf(group.groupId)
@@ -84,7 +84,10 @@ export function farewellOf({ memberId, memberEpoch }: Heartbeat): HeartbeatAnswe
   return { errorCode: 0, memberId, memberEpoch, status: [], ...unused }
 }
 
-function staleStatus({ profile: { topologyEpoch } }: Member, epoch: number): Status | null {
+function staleStatus(
+  { profile: { topologyEpoch } }: StreamsGroupMember,
+  epoch: number,
+): Status | null {
   if (topologyEpoch >= epoch) return null
   const statusDetail = `The member has topology epoch ${topologyEpoch}, and the group ${epoch}.`
   return { statusCode: STALE_TOPOLOGY, statusDetail }
@@ -103,7 +106,7 @@ function shutdownStatus({ shutdownBy }: StreamsGroup): Status | null {
   return { statusCode: SHUTDOWN_APPLICATION, statusDetail }
 }
 
-function tagStatus({ profile }: Member, wanted: readonly string[]): Status | null {
+function tagStatus({ profile }: StreamsGroupMember, wanted: readonly string[]): Status | null {
   const missing = wanted.filter((name) => !profile.clientTags.some(({ key }) => key === name))
   if (missing.length === 0) return null
   const statusDetail = `The member lacks client tags that streams.rack.aware.assignment.tags names: ${missing.join(', ').slice(0, 1_000)}. Set client.tag.<name> for each.`
@@ -114,7 +117,7 @@ function tagStatus({ profile }: Member, wanted: readonly string[]): Status | nul
 function heartbeatIntervalMs(
   step: GroupStep,
   group: StreamsGroup,
-  member: Member,
+  member: StreamsGroupMember,
   { status }: Configured,
 ): number {
   const { groupId, members, epochs } = group

@@ -20,7 +20,7 @@ export interface TaskOffset {
 }
 
 /** A stream thread. */
-export interface Member {
+export interface StreamsGroupMember {
   readonly memberId: string
   profile: Profile
   current: CurrentTasks
@@ -33,7 +33,7 @@ export interface Member {
   connection?: Connection | undefined
 }
 
-export function newMember(memberId: string): Member {
+export function newMember(memberId: string): StreamsGroupMember {
   const stored = { profile: NO_PROFILE, current: NO_CURRENT_TASKS, target: null }
   return { memberId, ...stored, taskOffsets: [], taskEndOffsets: [] }
 }
@@ -47,13 +47,13 @@ export class StreamsGroup {
   basis = NO_BASIS
   /** Null only if compaction or a crash has left a part of the group's records. */
   topology: StoredTopology | null = null
-  readonly members = new Map<string, Member>()
+  readonly members = new Map<string, StreamsGroupMember>()
   /** By instance id. */
-  readonly staticMembers = new Map<string, Member>()
+  readonly staticMembers = new Map<string, StreamsGroupMember>()
   /** Who has each task as an active one, also while giving it up. */
-  readonly owners = new Map<string, Map<number, Member>>()
+  readonly owners = new Map<string, Map<number, StreamsGroupMember>>()
   /** The members of each process id. */
-  readonly processes = new Map<string, Set<Member>>()
+  readonly processes = new Map<string, Set<StreamsGroupMember>>()
 
   /** Not in the log: rises whenever the answer about the members' endpoints may have changed. */
   endpointChanges = 0
@@ -79,12 +79,12 @@ export class StreamsGroup {
     return 'Stable'
   }
 
-  isReconciled({ current }: Member): boolean {
+  isReconciled({ current }: StreamsGroupMember): boolean {
     return current.state === STABLE && current.epoch === this.epochs.assignmentEpoch
   }
 
   /** Returns the member, and adds it if this is the first of its records. */
-  admit(memberId: string): Member {
+  admit(memberId: string): StreamsGroupMember {
     let member = this.members.get(memberId)
     if (member === undefined) {
       member = newMember(memberId)
@@ -94,7 +94,7 @@ export class StreamsGroup {
     return member
   }
 
-  remove(member: Member): void {
+  remove(member: StreamsGroupMember): void {
     this.setCurrentTasks(member, NO_CURRENT_TASKS)
     this.#unindex(member)
     this.members.delete(member.memberId)
@@ -102,7 +102,7 @@ export class StreamsGroup {
     if (this.members.size === 0) this.shutdownBy = null
   }
 
-  setProfile(member: Member, profile: Profile): void {
+  setProfile(member: StreamsGroupMember, profile: Profile): void {
     const [before, after] = [member.profile.userEndpoint, profile.userEndpoint]
     if (before?.host !== after?.host || before?.port !== after?.port) this.endpointChanges += 1
     this.#unindex(member)
@@ -110,7 +110,7 @@ export class StreamsGroup {
     this.#index(member)
   }
 
-  setCurrentTasks(member: Member, current: CurrentTasks): void {
+  setCurrentTasks(member: StreamsGroupMember, current: CurrentTasks): void {
     const isServing = member.profile.userEndpoint !== null
     if (isServing && !isSameRoles(member.current.assigned, current.assigned))
       this.endpointChanges += 1
@@ -118,13 +118,16 @@ export class StreamsGroup {
     member.current = current
   }
 
-  #index(member: Member): void {
+  #index(member: StreamsGroupMember): void {
     const { instanceId, processId } = member.profile
     if (instanceId !== null) this.staticMembers.set(instanceId, member)
-    this.processes.set(processId, (this.processes.get(processId) ?? new Set<Member>()).add(member))
+    this.processes.set(
+      processId,
+      (this.processes.get(processId) ?? new Set<StreamsGroupMember>()).add(member),
+    )
   }
 
-  #unindex(member: Member): void {
+  #unindex(member: StreamsGroupMember): void {
     const { instanceId, processId } = member.profile
     if (instanceId !== null && this.staticMembers.get(instanceId) === member) {
       this.staticMembers.delete(instanceId)
@@ -136,7 +139,11 @@ export class StreamsGroup {
 }
 
 /** True if the member has the task in any role, or is still giving it up. */
-export function holds({ current }: Member, subtopologyId: string, partition: number): boolean {
+export function holds(
+  { current }: StreamsGroupMember,
+  subtopologyId: string,
+  partition: number,
+): boolean {
   return ROLES.some(
     (role) =>
       includes(current.assigned[role], subtopologyId, partition) ||

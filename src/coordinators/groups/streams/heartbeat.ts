@@ -14,7 +14,7 @@ import { isSubset, union } from '../assignment/assignment.ts'
 import { disconnectUnheard, watchConnection } from '../epochs/disconnects.ts'
 import { inSteps, UNWRITTEN } from '../epochs/heartbeat.ts'
 import { checkJoin, identify, JOINS, LEAVES, predecessorOf, refusal } from '../epochs/members.ts'
-import type { Refusal } from '../epochs/members.ts'
+import type { MemberRefusal } from '../epochs/members.ts'
 import { awaitReconnect } from '../epochs/timeouts.ts'
 import { findGroup } from '../kind.ts'
 import type { CallContext, GroupCoordinator, GroupStep } from '../kind.ts'
@@ -22,7 +22,7 @@ import type { Asked } from '../request.ts'
 import { answerOf, farewellOf } from './answer.ts'
 import type { HeartbeatAnswer } from './answer.ts'
 import { newMember, StreamsGroup } from './group.ts'
-import type { Member } from './group.ts'
+import type { StreamsGroupMember } from './group.ts'
 import {
   awaitRevocation,
   isSameForAssignor,
@@ -61,7 +61,7 @@ interface Accepted extends Beat {
   readonly group: StreamsGroup
   readonly topology: StoredTopology
   /** The member before this request, or the static member that it replaces. */
-  readonly former: Member | undefined
+  readonly former: StreamsGroupMember | undefined
   readonly owned: Roles | null
 }
 
@@ -102,7 +102,7 @@ export function onHeartbeat(step: GroupStep, beat: Beat): void {
 }
 
 /** Like the next function, returns null if it has seen to the answer. */
-function join(step: GroupStep, beat: Beat): Refusal | null {
+function join(step: GroupStep, beat: Beat): MemberRefusal | null {
   const { call } = beat
   const { groupId } = call
   const known = streamsGroup(step, groupId)
@@ -123,7 +123,7 @@ function join(step: GroupStep, beat: Beat): Refusal | null {
   return null
 }
 
-function stayOrLeave(step: GroupStep, beat: Beat): Refusal | null {
+function stayOrLeave(step: GroupStep, beat: Beat): MemberRefusal | null {
   const { call } = beat
   const group = streamsGroup(step, call.groupId)
   if (group === undefined) return refusal('GROUP_ID_NOT_FOUND', 'There is no such streams group.')
@@ -205,7 +205,10 @@ function accept(step: GroupStep, beat: Accepted): void {
  * Appends the member's profile, the topology and the group epoch, as far as they are new. Returns a
  * copy of the member as it will be, but for its target and tasks.
  */
-function updateMember(step: GroupStep, beat: Accepted): { member: Member; groupEpoch: number } {
+function updateMember(
+  step: GroupStep,
+  beat: Accepted,
+): { member: StreamsGroupMember; groupEpoch: number } {
   const { call, group, topology, former } = beat
   const { groupId, memberId } = call
   const before =

@@ -9,7 +9,7 @@ import { AWAY } from '../epochs/members.ts'
 import { cancelTimers, removeAfter } from '../epochs/timeouts.ts'
 import type { Roster } from '../epochs/timeouts.ts'
 import type { GroupStep } from '../kind.ts'
-import type { Member, StreamsGroup } from './group.ts'
+import type { StreamsGroupMember, StreamsGroup } from './group.ts'
 import {
   currentTasksRecord,
   memberTombstones,
@@ -23,7 +23,7 @@ import { hasTasks, NO_TASKS } from './roles.ts'
 import { streamsGroup } from './stored.ts'
 import { raiseGroupEpoch } from './target.ts'
 
-export const roster: Roster<Member> = {
+export const roster: Roster<StreamsGroupMember> = {
   type: 'streams',
   find: (step, groupId, memberId) => streamsGroup(step, groupId)?.members.get(memberId),
   remove: (step, groupId, member) =>
@@ -37,9 +37,9 @@ export const roster: Roster<Member> = {
 export function replaceMember(
   step: GroupStep,
   { groupId, members }: StreamsGroup,
-  former: Member,
+  former: StreamsGroupMember,
   memberId: string,
-): Member {
+): StreamsGroupMember {
   assert(!members.has(memberId), `'${memberId}' cannot stand for two members`)
   const current = { ...former.current, epoch: 0, previousEpoch: 0 }
   const target = former.target ?? NO_TASKS
@@ -86,15 +86,24 @@ export function startSession(step: GroupStep, groupId: string, memberId: string)
 }
 
 /** A member that must give up tasks has its rebalance timeout for that. */
-export function awaitRevocation(step: GroupStep, groupId: string, member: Member): void {
+export function awaitRevocation(
+  step: GroupStep,
+  groupId: string,
+  member: StreamsGroupMember,
+): void {
   const { memberId, profile, current } = member
   if (!hasTasks(current.revoking)) return
-  const isLate = ({ current: now }: Member) => hasTasks(now.revoking) && now.epoch === current.epoch
+  const isLate = ({ current: now }: StreamsGroupMember) =>
+    hasTasks(now.revoking) && now.epoch === current.epoch
   removeAfter(step, roster, groupId, memberId, 'revocation', profile.rebalanceTimeoutMs, isLate)
 }
 
 /** A static member's tasks wait for its successor, whose commits count from any epoch. */
-export function leaveForAWhile(step: GroupStep, group: StreamsGroup, member: Member): void {
+export function leaveForAWhile(
+  step: GroupStep,
+  group: StreamsGroup,
+  member: StreamsGroupMember,
+): void {
   const kept = { epoch: AWAY, revoking: NO_TASKS, since: NO_CURRENT_TASKS.since }
   step.append(currentTasksRecord(group.groupId, member.memberId, { ...member.current, ...kept }))
   // Otherwise an application of static members would be shut down at each start.
@@ -109,7 +118,7 @@ export function leaveForAWhile(step: GroupStep, group: StreamsGroup, member: Mem
 export function removeMembers(
   step: GroupStep,
   group: StreamsGroup,
-  members: readonly Member[],
+  members: readonly StreamsGroupMember[],
 ): void {
   if (members.length === 0) return
   const { groupId } = group

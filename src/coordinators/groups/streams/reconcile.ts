@@ -19,7 +19,7 @@ import {
 } from '../assignment/assignment.ts'
 import { epochsOf } from '../epochs/members.ts'
 import { holds } from './group.ts'
-import type { Member, StreamsGroup } from './group.ts'
+import type { StreamsGroupMember, StreamsGroup } from './group.ts'
 import { STABLE, UNRELEASED, UNREVOKED } from './records.ts'
 import type { CurrentTasks } from './records.ts'
 import { hasTasks, isSameRoles, NO_TASKS, ROLES } from './roles.ts'
@@ -40,8 +40,8 @@ interface Report {
  */
 export function nextCurrentTasks(
   group: StreamsGroup,
-  member: Member,
-  former: Member | undefined,
+  member: StreamsGroupMember,
+  former: StreamsGroupMember | undefined,
   targetEpoch: number,
   { owned, mayLag }: Report,
 ): CurrentTasks | null {

@@ -10,11 +10,11 @@ import { StoredGroups } from '../epochs/stored.ts'
 import type { RecordRules } from '../epochs/stored.ts'
 import type { GroupStep } from '../kind.ts'
 import { StreamsGroup } from './group.ts'
-import type { Member } from './group.ts'
+import type { StreamsGroupMember } from './group.ts'
 import { NO_CURRENT_TASKS, readCurrentTasks, readTarget } from './records.ts'
 import { StoredTopology } from './stored-topology.ts'
 
-const RULES: RecordRules<StreamsGroup, Member> = {
+const RULES: RecordRules<StreamsGroup, StreamsGroupMember> = {
   types: recordTypes,
   create: (groupId) => new StreamsGroup(groupId),
   setGroupEpoch(group, value) {
@@ -36,7 +36,7 @@ const RULES: RecordRules<StreamsGroup, Member> = {
   },
 }
 
-export class StreamsGroups extends StoredGroups<StreamsGroup, Member> {
+export class StreamsGroups extends StoredGroups<StreamsGroup, StreamsGroupMember> {
   constructor() {
     super(RULES)
   }

@@ -8,7 +8,7 @@ import { assert } from '../../../base/index.ts'
 import { NOT_VALIDATED } from '../../../coordinator-records/streams-groups/index.ts'
 import { targetDueInMs } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
-import type { Member, StreamsGroup } from './group.ts'
+import type { StreamsGroupMember, StreamsGroup } from './group.ts'
 import { groupEpochRecord, targetEpochRecord, targetRecord } from './records.ts'
 import type { Basis } from './records.ts'
 import { isSameRoles, NO_TASKS } from './roles.ts'
@@ -72,7 +72,7 @@ export function assign(
   step: GroupStep,
   groupId: string,
   epoch: number,
-  members: readonly Member[],
+  members: readonly StreamsGroupMember[],
   { status, subtopologies }: Configured,
 ): Roles[] {
   const standbyReplicas = step.config.settingsOf(groupId).get('streams.num.standby.replicas')

@@ -5,7 +5,7 @@
  */
 import { present, someOf } from '../../../base/index.ts'
 import { refusal } from '../epochs/members.ts'
-import type { Refusal } from '../epochs/members.ts'
+import type { MemberRefusal } from '../epochs/members.ts'
 import type { GroupStep } from '../kind.ts'
 import type { StreamsGroup } from './group.ts'
 import { StoredTopology } from './stored-topology.ts'
@@ -19,7 +19,7 @@ export function topologyAfterJoin(
   step: GroupStep,
   group: StreamsGroup,
   call: Heartbeat,
-): StoredTopology | Refusal {
+): StoredTopology | MemberRefusal {
   const [stored, given] = [group.topology, present(call.topology, 'A join has a topology')]
   if (stored === null) return new StoredTopology(given)
   if (given.epoch < stored.value.epoch || stored.equals(given)) return stored

@@ -8,9 +8,9 @@
 import type { StreamsGroupHeartbeatRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
 import { flawInCaller, JOINS, refusal } from '../epochs/members.ts'
-import type { Refusal } from '../epochs/members.ts'
+import type { MemberRefusal } from '../epochs/members.ts'
 import { holds } from './group.ts'
-import type { Member, TaskOffset } from './group.ts'
+import type { StreamsGroupMember, TaskOffset } from './group.ts'
 import { ROLES, rolesOf } from './roles.ts'
 import type { Roles } from './roles.ts'
 import type { Configured, StoredTopology } from './stored-topology.ts'
@@ -22,7 +22,7 @@ export type Heartbeat = Decoded<typeof StreamsGroupHeartbeatRequest>
 const TASK_OFFSETS_MAX = 100_000
 
 /** What is wrong with the request whatever the group's state. */
-export function checkForm(call: Heartbeat): Refusal | null {
+export function checkForm(call: Heartbeat): MemberRefusal | null {
   const flaw = flawInCaller(call) ?? flawInFields(call)
   if (flaw !== null) return refusal('INVALID_REQUEST', flaw)
   return call.topology && checkTopology(call.topology)
@@ -80,9 +80,9 @@ export function offsetsOfTasks(
 /** A task that the member has from this coordinator may have ended with its topic. It is revoked. */
 export function checkOwned(
   owned: Roles | null,
-  member: Member | undefined,
+  member: StreamsGroupMember | undefined,
   { status, subtopologies }: Configured,
-): Refusal | null {
+): MemberRefusal | null {
   if (owned === null || status !== null) return null
   for (const [id, partitions] of ROLES.flatMap((role) => [...owned[role]])) {
     const taskCount = subtopologies?.get(id)?.taskCount ?? 0

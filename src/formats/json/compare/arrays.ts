@@ -2,7 +2,7 @@
 import type { ArrayShape } from '../shape.ts'
 import { compareRest, isNothing, unlisted } from './rest.ts'
 import { descend } from './rule.ts'
-import type { Finding, Judge, Refusal } from './rule.ts'
+import type { Finding, Judge, RejectedValue } from './rule.ts'
 import { changed, demanded } from './wording.ts'
 
 export function* compareArrays(
@@ -66,7 +66,7 @@ function refusal(
   step: string,
   judge: Judge,
   [backward, forward]: [string, string],
-): Refusal {
+): RejectedValue {
   const advice = 'Give the tuple as many positions as the old schema does'
   return {
     kind,

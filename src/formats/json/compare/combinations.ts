@@ -3,7 +3,7 @@ import { present, someOf } from '../../../base/index.ts'
 import { excerpt } from '../excerpt.ts'
 import type { Branch, Combination, Subschema } from '../shape.ts'
 import { Matching } from './matching.ts'
-import type { Finding, Judge, Refusal, Words } from './rule.ts'
+import type { Finding, Judge, RejectedValue, Words } from './rule.ts'
 import { allowed, demanded, describe, describePart, incomparable, replaced } from './wording.ts'
 
 /** Each search for a branch that has no partner costs a pass over all others. */
@@ -27,7 +27,7 @@ export function* compareWithBranches(
   if (isOneEnough && branches.some((branch) => judge.accepts(...pairWith(branch)))) return
   const closest = branches.find(({ schema }) => schema.shape.kind === plain.shape.kind)
   const others = branches.filter((branch) => branch !== closest)
-  const refusal: Refusal = {
+  const refusal: RejectedValue = {
     kind: 'TYPE_CHANGED',
     words: () =>
       isOneEnough || closest === undefined

@@ -25,7 +25,7 @@ export interface Words {
   readonly advice: string
 }
 
-export interface Refusal {
+export interface RejectedValue {
   /** Confluent's name for it. */
   readonly kind: string
   /** Leads from the compared value to the refused one: `.name`, `[]` or `[2]`. */
@@ -42,7 +42,7 @@ interface Descent {
   readonly within: readonly [writer: Subschema, reader: Subschema]
 }
 
-export type Finding = Refusal | Descent
+export type Finding = RejectedValue | Descent
 
 export function* descend(
   judge: Judge,

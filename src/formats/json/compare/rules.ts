@@ -10,7 +10,7 @@ import { compareArrays } from './arrays.ts'
 import { compareCombinations, compareWithBranches } from './combinations.ts'
 import { compareLimits, compareValues } from './limits.ts'
 import { compareObjects } from './objects.ts'
-import type { Finding, Judge, Refusal } from './rule.ts'
+import type { Finding, Judge, RejectedValue } from './rule.ts'
 import { changed, describe, replaced, setting, typeOf } from './wording.ts'
 
 export function* applyRules(
@@ -59,7 +59,7 @@ function* compareAlike(judge: Judge, writer: Shape, reader: Shape): Generator<Fi
   }
 }
 
-function retyped(judge: Judge, kind: string, writer: Shape, reader: Shape): Refusal {
+function retyped(judge: Judge, kind: string, writer: Shape, reader: Shape): RejectedValue {
   return {
     kind,
     words() {

@@ -10,7 +10,7 @@ import type { Comparison, Incompatibility } from '../../format.ts'
 import { shortened } from '../excerpt.ts'
 import type { Subschema } from '../shape.ts'
 import { Patterns } from './patterns.ts'
-import type { Finding, Judge, Refusal } from './rule.ts'
+import type { Finding, Judge, RejectedValue } from './rule.ts'
 import { applyRules } from './rules.ts'
 import { ValueIds } from './values.ts'
 
@@ -120,6 +120,6 @@ function report(verdicts: Verdicts, findings: readonly Finding[]): Incompatibili
   return precise.length === 0 && vague !== undefined ? [vague()] : precise
 }
 
-function inWords(refusal: Refusal, path: string, kind = refusal.kind): Incompatibility {
+function inWords(refusal: RejectedValue, path: string, kind = refusal.kind): Incompatibility {
   return { kind, path: shortened(path.replace(/^\./, '')) || '(root)', ...refusal.words() }
 }

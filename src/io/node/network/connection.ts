@@ -7,7 +7,7 @@ import { PieceSize } from './piece-size.ts'
 import type { ByteSink } from './receive.ts'
 import { ThreadedWrites } from './threaded-writes.ts'
 
-/** With this many bytes queued, {@link NodeConnection.write} returns false. */
+/** With this many bytes queued, {@link SocketConnection.write} returns false. */
 const HIGH_WATER_BYTES = 256 * 1024
 /** Up to this size, a piece is copied into one buffer, which is cheaper than writev. */
 const COPY_BYTES_MAX = 16 * 1024
@@ -70,7 +70,7 @@ function writeAll(
 }
 
 /** One TCP connection on a `net.Socket` that was made with `allowHalfOpen`. */
-export class NodeConnection implements Connection {
+export class SocketConnection implements Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
@@ -312,7 +312,7 @@ export class NodeConnection implements Connection {
 }
 
 /** A connection whose TLS handshake is done. */
-export class TlsConnection extends NodeConnection {
+export class TlsConnection extends SocketConnection {
   readonly peerCertificate: Buffer | null
 
   constructor(socket: TLSSocket, sink: ByteSink, certificate: Buffer | null, at?: RemoteAddress) {

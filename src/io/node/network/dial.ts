@@ -6,7 +6,7 @@ import { NetworkError } from '../../network.ts'
 import type { Connection, ConnectOptions } from '../../network.ts'
 import type { TlsClientOptions } from '../../tls.ts'
 import { networkError } from '../errors.ts'
-import { NodeConnection, TlsConnection } from './connection.ts'
+import { SocketConnection, TlsConnection } from './connection.ts'
 import { newSink, receiveByEvents, receiveOptions } from './receive.ts'
 import { canShareBuffer } from './socket-hooks.ts'
 import { connectionOptions } from './tls-context.ts'
@@ -33,7 +33,7 @@ export function dial(to: ConnectOptions): Promise<Connection> {
   }
   return whenOpen(socket, 'connect', to, () => {
     if (!canShareBuffer) receiveByEvents(socket, sink)
-    return new NodeConnection(socket, sink)
+    return new SocketConnection(socket, sink)
   })
 }
 

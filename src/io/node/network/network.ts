@@ -4,7 +4,7 @@ import type { Connection, Listener, ListenOptions, Network } from '../../network
 import type { NetworkError } from '../../network.ts'
 import { realImmediate } from '../timers/index.ts'
 import type { Bound } from './bind.ts'
-import { NodeConnection, remoteHostOf } from './connection.ts'
+import { SocketConnection, remoteHostOf } from './connection.ts'
 import { dial, dialTls, SOCKET_OPTIONS } from './dial.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
@@ -41,7 +41,7 @@ function plainConnection(accepted: Socket): Connection {
     remotePort,
     usesReservedFd: usesReservedFd(),
   }
-  return new NodeConnection(receiveAccepted(accepted, sink), sink, peer)
+  return new SocketConnection(receiveAccepted(accepted, sink), sink, peer)
 }
 
 async function listen(

@@ -7,7 +7,7 @@ import { buffer as bytesOf } from 'node:stream/consumers'
 import { isMainThread } from 'node:worker_threads'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Prng } from '../../../base/index.ts'
-import { NodeConnection } from './connection.ts'
+import { SocketConnection } from './connection.ts'
 import { newSink } from './receive.ts'
 import { ThreadedWrites } from './threaded-writes.ts'
 
@@ -29,7 +29,7 @@ test(
   { tags: 'ci' },
   async () => {
     const [ours, theirs] = await socketPair()
-    const connection = new NodeConnection(ours, newSink())
+    const connection = new SocketConnection(ours, newSink())
     const prng = new Prng(1)
     const all = Buffer.alloc(40 * MIB, prng.bytes(100_003))
     const [wanted, sent]: [number[], number[]] = [[], []]
@@ -63,7 +63,7 @@ test.runIf(hasThreads)(
       expect(left, 'what the kernel has not taken').toHaveLength(1)
       rest = left[0] as typeof all
     }
-    const connection = new NodeConnection(ours, newSink())
+    const connection = new SocketConnection(ours, newSink())
     connection.write([rest])
     connection.end()
     await vi.waitUntil(() => ours.writableLength > 0, { timeout: 60_000, interval: 5 })
@@ -83,7 +83,7 @@ test.runIf(hasThreads)('a socket keeps its descriptor until the thread has writt
 
 test('a peer that resets during long writes closes the connection with an error', async () => {
   const [ours, theirs] = await socketPair()
-  const connection = new NodeConnection(ours, newSink())
+  const connection = new SocketConnection(ours, newSink())
   const closed = new Promise((resolve) => connection.onClose(resolve))
   theirs.once('data', () => theirs.resetAndDestroy())
   connection.write([Buffer.alloc(64 * MIB)])

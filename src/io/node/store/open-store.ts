@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { withoutSecrets } from '../../../base/index.ts'
 import { folderStore } from '../../folder-store.ts'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { ObjectStore, StoreSettings } from '../../object-store.ts'
 import { nodeDisk } from '../disk/disk.ts'
 import { nodeEntropy } from '../entropy.ts'
@@ -26,22 +26,22 @@ async function storeAt({ url, s3 = {} }: StoreSettings): Promise<ObjectStore> {
       const { S3Store } = await import('./s3-store.ts')
       return new S3Store(address, credentials)
     }
-    throw new StoreError('INVALID', 'allowed are s3://bucket/prefix and file:///path')
+    throw new ObjectStoreError('INVALID', 'allowed are s3://bucket/prefix and file:///path')
   } catch (error) {
-    if (!(error instanceof StoreError)) throw error
+    if (!(error instanceof ObjectStoreError)) throw error
     const message = `Cannot open the store ${withoutSecrets(url)}: ${error.message}`
-    throw new StoreError(error.code, message)
+    throw new ObjectStoreError(error.code, message)
   }
 }
 
 function pathOf(url: string): string {
   const allowed = 'allowed is file:// and an absolute path, such as file:///mnt/backup'
   // `file:backup` would mean /backup, and `?` or `#` would cut the path short.
-  if (!/^file:\/\/[^?#]+$/i.test(url)) throw new StoreError('INVALID', allowed)
+  if (!/^file:\/\/[^?#]+$/i.test(url)) throw new ObjectStoreError('INVALID', allowed)
   try {
     const path = fileURLToPath(url)
     return process.platform === 'win32' ? path.replaceAll('\\', '/') : path
   } catch {
-    throw new StoreError('INVALID', allowed)
+    throw new ObjectStoreError('INVALID', allowed)
   }
 }

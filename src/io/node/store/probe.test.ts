@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { folderStore } from '../../folder-store.ts'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { ObjectStore } from '../../object-store.ts'
 import { nodeDisk } from '../disk/disk.ts'
 import { nodeEntropy } from '../entropy.ts'
@@ -47,7 +47,7 @@ it.each<[string, Flaw]>([
 })
 
 it.each<[string, ObjectStore['delete']]>([
-  ['no right', () => Promise.reject(new StoreError('DENIED', 'no right'))],
+  ['no right', () => Promise.reject(new ObjectStoreError('DENIED', 'no right'))],
   ['is still there', () => Promise.resolve()],
 ])('a store that does not delete keeps a backup, with one warning: %s', async (words, remove) => {
   const { store, names, warnings } = flawed(() => ({ delete: remove }))

@@ -3,7 +3,7 @@
  * takes every write may still answer a range wrongly, and that would show on the day of the restore.
  */
 import type { Entropy } from '../../entropy.ts'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { ListCursor, ObjectStore } from '../../object-store.ts'
 
 /** No object of an archive has such a name, so readers and cleaning pass over one that stays behind. */
@@ -68,7 +68,7 @@ async function probe(
     }
   }
   if (flaw === null) return
-  throw new StoreError('INVALID', `Cannot keep a backup in ${store.url}: the store ${flaw}`)
+  throw new ObjectStoreError('INVALID', `Cannot keep a backup in ${store.url}: the store ${flaw}`)
 }
 
 async function flawOf(store: ObjectStore, folder: string, key: string): Promise<string | null> {
@@ -100,7 +100,7 @@ async function whyItStays(store: ObjectStore, key: string): Promise<string | nul
     await store.delete(key)
     return (await store.get(key)) === null ? null : `${key} is still there after its deletion`
   } catch (error) {
-    if (!(error instanceof StoreError)) throw error
+    if (!(error instanceof ObjectStoreError)) throw error
     return error.code === 'UNAVAILABLE' || error.code === 'CLOSED' ? null : error.message
   }
 }

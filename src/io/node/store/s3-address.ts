@@ -1,7 +1,7 @@
 /** Where the requests for an `s3://` URL go, and what that bucket wants of them. */
 import { isIP } from 'node:net'
 import { withoutSecrets } from '../../../base/index.ts'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { S3Settings } from '../../object-store.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -19,7 +19,7 @@ export interface S3Address {
   readonly encryptionHeaders: Readonly<Record<string, string>>
 }
 
-/** Throws StoreError INVALID. The prefix is taken as it is written, as Amazon's tools do. */
+/** Throws ObjectStoreError INVALID. The prefix is taken as it is written, as Amazon's tools do. */
 export function s3AddressOf(url: string, settings: S3Settings, env: Environment): S3Address {
   if (/[@?#]/.test(url))
     throw invalid("'@', '?' and '#' are not allowed; keys belong in backup.s3.*")
@@ -84,6 +84,6 @@ function endpointOf(text: string): URL {
   )
 }
 
-function invalid(cause: string): StoreError {
-  return new StoreError('INVALID', cause)
+function invalid(cause: string): ObjectStoreError {
+  return new ObjectStoreError('INVALID', cause)
 }

@@ -1,5 +1,5 @@
 /** Reads what an S3 server answers: listings, ranges and errors. The XML is flat enough for patterns. */
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { ByteRange, ListCursor, ObjectPage, StoreErrorCode } from '../../object-store.ts'
 import type { HttpAnswer } from '../network/http-client.ts'
 import type { S3Address } from './s3-address.ts'
@@ -60,9 +60,9 @@ export function readRange({ status, headers, body }: HttpAnswer, range: ByteRang
 }
 
 /** @param what completes "the answer …" */
-export function notS3(what: string): StoreError {
+export function notS3(what: string): ObjectStoreError {
   const advice = 'check that backup.s3.endpoint is the address of an S3 server'
-  return new StoreError('OTHER', `the answer ${what}; ${advice}`)
+  return new ObjectStoreError('OTHER', `the answer ${what}; ${advice}`)
 }
 
 /** Only S3's own word counts: a 404 may also come from a proxy, or mean the bucket. */
@@ -78,7 +78,7 @@ export interface Asked {
 }
 
 /** The error for an answer that the request did not hope for. It gives only the cause. */
-export function refusalOf(answer: HttpAnswer, asked: Asked): StoreError {
+export function refusalOf(answer: HttpAnswer, asked: Asked): ObjectStoreError {
   const xml = answer.body.toString()
   const code = textOf(xml, 'Code') ?? ''
   const region = String(answer.headers['x-amz-bucket-region'] ?? textOf(xml, 'Region') ?? '')
@@ -87,7 +87,7 @@ export function refusalOf(answer: HttpAnswer, asked: Asked): StoreError {
   const words = `${answer.status} ${code}${message ? `: ${message}` : ''}`
   const oddity = [400, 401, 403].includes(answer.status) ? oddityOf(asked.credentials) : null
   const hint = oddity === null ? '' : `. Note that ${oddity}`
-  return new StoreError(kind, `${advice} (${quotable(words, asked.credentials)})${hint}`)
+  return new ObjectStoreError(kind, `${advice} (${quotable(words, asked.credentials)})${hint}`)
 }
 
 function meaningOf(

@@ -1,7 +1,7 @@
 /** The connections to an S3 endpoint, which stay open, and what their failures mean to an operator. */
 import { Agent } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import { networkError } from '../errors.ts'
 import { HttpError, sendHttp } from '../network/http-client.ts'
 import type { HttpAnswer, HttpRequest } from '../network/http-client.ts'
@@ -24,7 +24,7 @@ export class S3Connections {
     this.#agent = url.protocol === 'https:' ? new TlsAgent(options) : new Agent(options)
   }
 
-  /** Resolves with any status. Rejects with a StoreError that gives only the cause. */
+  /** Resolves with any status. Rejects with a ObjectStoreError that gives only the cause. */
   async send(request: Omit<HttpRequest, 'timeoutMs'>): Promise<HttpAnswer> {
     if (this.#isClosed) throw closed()
     try {
@@ -45,14 +45,14 @@ export class S3Connections {
     this.#agent.destroy()
   }
 
-  #failureOf(error: NodeJS.ErrnoException): StoreError {
+  #failureOf(error: NodeJS.ErrnoException): ObjectStoreError {
     if (this.#isClosed) return closed()
     if (error instanceof HttpError) {
       const code = error.code === 'TOO_LARGE' ? 'OTHER' : 'UNAVAILABLE'
-      return new StoreError(code, `${this.#origin} ${error.predicate}`)
+      return new ObjectStoreError(code, `${this.#origin} ${error.predicate}`)
     }
     const code = error.code ?? ''
-    const wrong = (cause: string) => new StoreError('INVALID', `${this.#origin} ${cause}`)
+    const wrong = (cause: string) => new ObjectStoreError('INVALID', `${this.#origin} ${cause}`)
     if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
       return wrong('has a certificate for another name; check backup.s3.{endpoint,addressing}')
     }
@@ -66,10 +66,13 @@ export class S3Connections {
     if (code.startsWith('HPE_')) return wrong('does not speak HTTP; check backup.s3.endpoint')
     const cause = networkError('connect', error).message.replace('Cannot connect: ', '')
     const advice = 'check that it runs, and backup.s3.endpoint'
-    return new StoreError('UNAVAILABLE', `no answer from ${this.#origin} (${cause}); ${advice}`)
+    return new ObjectStoreError(
+      'UNAVAILABLE',
+      `no answer from ${this.#origin} (${cause}); ${advice}`,
+    )
   }
 }
 
-function closed(): StoreError {
-  return new StoreError('CLOSED', 'the store is closed')
+function closed(): ObjectStoreError {
+  return new ObjectStoreError('CLOSED', 'the store is closed')
 }

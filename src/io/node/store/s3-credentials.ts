@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { loadPackage, textOfFile } from '../../../base/index.ts'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { S3Settings } from '../../object-store.ts'
 import type { Environment } from './s3-address.ts'
 
@@ -12,7 +12,7 @@ export interface Credentials {
   readonly sessionToken?: string | undefined
 }
 
-/** Asked before each request, because temporary credentials change. Rejects with StoreError. */
+/** Asked before each request, because temporary credentials change. Rejects with ObjectStoreError. */
 export type CredentialSource = () => Promise<Credentials>
 
 const SDK = '@aws-sdk/credential-provider-node'
@@ -21,7 +21,7 @@ const SDK_TIMEOUT_MS = 30_000
 const RENEW_AHEAD_MS = 5 * 60_000
 const MESSAGE_LENGTH_MAX = 400
 
-/** Asks nobody yet. Throws StoreError INVALID. */
+/** Asks nobody yet. Throws ObjectStoreError INVALID. */
 export function credentialSourceOf(
   settings: S3Settings,
   env: Environment,
@@ -33,11 +33,11 @@ export function credentialSourceOf(
       return fileSource(settings.credentialsFile, env['AWS_PROFILE'] || 'default')
     }
     const message = 'found other credentials beside backup.s3.credentials.file; remove one'
-    throw new StoreError('INVALID', message)
+    throw new ObjectStoreError('INVALID', message)
   }
   if (settings.credentials === 'aws') {
     if (!settings.accessKeyId && !settings.secretAccessKey) return sdkSource(load)
-    throw new StoreError('INVALID', 'found keys beside backup.s3.credentials=aws; remove one')
+    throw new ObjectStoreError('INVALID', 'found keys beside backup.s3.credentials=aws; remove one')
   }
   const accessKeyId = settings.accessKeyId || env['AWS_ACCESS_KEY_ID']
   const secretAccessKey = settings.secretAccessKey || env['AWS_SECRET_ACCESS_KEY']
@@ -45,7 +45,7 @@ export function credentialSourceOf(
   const sessionToken =
     settings.sessionToken || (settings.accessKeyId ? undefined : env['AWS_SESSION_TOKEN'])
   if (!accessKeyId || !secretAccessKey) {
-    throw new StoreError(
+    throw new ObjectStoreError(
       'INVALID',
       'found no key; set backup.s3.access.key.id and backup.s3.secret.access.key, or ' +
         'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.s3.credentials=aws for a role',
@@ -62,7 +62,7 @@ function fileSource(path: string, profile: string): CredentialSource {
     credentials = profileIn(textOfFile(readFileSync(path)), profile)
   } catch (error) {
     const message = `cannot use backup.s3.credentials.file ${path}: ${(error as Error).message}`
-    throw new StoreError('INVALID', message)
+    throw new ObjectStoreError('INVALID', message)
   }
   return () =>
     readFile(path)
@@ -99,7 +99,7 @@ function profileIn(text: string, profile: string): Credentials {
   const message = lines.some((line) => line.trim() === `[profile ${profile}]`)
     ? `found [profile ${profile}], but a credentials file needs [${profile}]`
     : `found no aws_access_key_id and aws_secret_access_key below [${profile}]`
-  throw new StoreError('INVALID', message)
+  throw new ObjectStoreError('INVALID', message)
 }
 
 type SdkProvider = () => Promise<Credentials & { readonly expiration?: Date | undefined }>
@@ -133,14 +133,14 @@ function providerFactory(load: typeof loadPackage): () => SdkProvider {
     const sdk = load(SDK) as { defaultProvider(): SdkProvider }
     return sdk.defaultProvider.bind(sdk)
   } catch {
-    throw new StoreError(
+    throw new ObjectStoreError(
       'INVALID',
       `backup.s3.credentials=aws needs a package that is missing or does not load; run 'npm install ${SDK}' where highwater is installed`,
     )
   }
 }
 
-/** Rejects with StoreError DENIED. */
+/** Rejects with ObjectStoreError DENIED. */
 async function askSdk(newProvider: () => SdkProvider) {
   const late = Promise.withResolvers<never>()
   const timer = setTimeout(() => late.reject(new Error('no answer')), SDK_TIMEOUT_MS).unref()
@@ -149,7 +149,7 @@ async function askSdk(newProvider: () => SdkProvider) {
     return { credentials: checked(found), expiresMs: found.expiration?.getTime() ?? Infinity }
   } catch (error) {
     const cause = quotable(error instanceof Error ? error.message : String(error))
-    throw new StoreError('DENIED', `the AWS SDK gave no credentials: ${cause}`)
+    throw new ObjectStoreError('DENIED', `the AWS SDK gave no credentials: ${cause}`)
   } finally {
     clearTimeout(timer)
   }
@@ -165,7 +165,10 @@ function checked(found: Credentials): Credentials {
   // `Headers` would refuse these too, and quote them.
   if (/^[ -~]+$/.test(credentials.accessKeyId + (credentials.sessionToken ?? '')))
     return credentials
-  throw new StoreError('INVALID', "the key's id and the session token must be printable ASCII")
+  throw new ObjectStoreError(
+    'INVALID',
+    "the key's id and the session token must be printable ASCII",
+  )
 }
 
 const ODDITIES: ReadonlyArray<readonly [RegExp, string]> = [

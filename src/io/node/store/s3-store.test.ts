@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { S3Settings } from '../../object-store.ts'
 import { openObjectStore } from './open-store.ts'
 import { s3AddressOf } from './s3-address.ts'
@@ -57,8 +57,8 @@ const token = (text: string) => `<NextContinuationToken>${text}</NextContinuatio
 
 async function failureOf(call: Promise<unknown>): Promise<string> {
   const found = await call.catch((thrown: unknown) => thrown)
-  expect(found).toBeInstanceOf(StoreError)
-  return `${(found as StoreError).code} ${(found as StoreError).message}`
+  expect(found).toBeInstanceOf(ObjectStoreError)
+  return `${(found as ObjectStoreError).code} ${(found as ObjectStoreError).message}`
 }
 
 describe('requests to S3', () => {

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 import { nextTurn } from '../../clock.ts'
-import { StoreError } from '../../object-store.ts'
+import { ObjectStoreError } from '../../object-store.ts'
 import type { ByteRange, ListCursor, ObjectPage, ObjectStore } from '../../object-store.ts'
 import { isKeyPart, StoreCalls } from '../../store-calls.ts'
 import { nodeClock } from '../clock.ts'
@@ -85,7 +85,7 @@ export class S3Store implements ObjectStore {
         .filter(({ key }) => isKeyPart(key.slice(folder.length)))
       const after = cursor !== undefined && 'after' in cursor ? cursor.after : ''
       if (objects.some(({ key }, index) => key <= (objects[index - 1]?.key ?? after))) {
-        throw new StoreError(
+        throw new ObjectStoreError(
           'INVALID',
           'the store does not list in order; use another kind of bucket',
         )

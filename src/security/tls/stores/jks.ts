@@ -2,7 +2,7 @@
 import { createHash, createPrivateKey } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
 import { Asn1 } from '../asn1.ts'
-import { StoreError, utf16BigEndian, WRONG_PASSWORD } from './store.ts'
+import { KeyStoreError, utf16BigEndian, WRONG_PASSWORD } from './store.ts'
 import type { Store } from './store.ts'
 
 /** The magic number and version 2. */
@@ -17,7 +17,7 @@ export function readJks(file: Buffer, password: string): Store {
   const body = file.subarray(0, -SHA1_BYTES)
   const checksum = sha1(utf16BigEndian(password), CHECKSUM_SALT, body)
   if (password !== '' && !checksum.equals(file.subarray(-SHA1_BYTES))) {
-    throw new StoreError(WRONG_PASSWORD)
+    throw new KeyStoreError(WRONG_PASSWORD)
   }
   let position = JKS_HEADER.length
   const take = (sizeBytes: number): Buffer => body.subarray(position, (position += sizeBytes))

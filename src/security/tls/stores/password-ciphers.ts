@@ -3,7 +3,7 @@ import { createDecipheriv, createHmac, getCipherInfo, hash, pbkdf2Sync } from 'n
 import type Forge from 'node-forge'
 import { loadPackage } from '../../../base/index.ts'
 import type { Asn1 } from '../asn1.ts'
-import { StoreError, utf16BigEndian } from './store.ts'
+import { KeyStoreError, utf16BigEndian } from './store.ts'
 
 const PBES2 = '1.2.840.113549.1.5.13'
 const SEQUENCE = 0x30
@@ -177,8 +177,8 @@ function known<T>(table: Readonly<Record<string, T>>, algorithm: Asn1): T {
   throw unsupported(oid)
 }
 
-function unsupported(algorithm: string): StoreError {
-  return new StoreError(
+function unsupported(algorithm: string): KeyStoreError {
+  return new KeyStoreError(
     `its algorithm ${algorithm} is not supported; convert it to PEM with AES, with openssl and its legacy provider`,
   )
 }

@@ -6,7 +6,7 @@ import { createPrivateKey } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
 import { Asn1 } from '../asn1.ts'
 import { decrypt, decryptTraditional } from './password-ciphers.ts'
-import { StoreError } from './store.ts'
+import { KeyStoreError } from './store.ts'
 import type { Store } from './store.ts'
 
 const BLOCK = /-----BEGIN ([A-Z\d ]+)-----(.*?)-----END \1-----/gs
@@ -18,7 +18,7 @@ export function readPem(text: string): Store {
   // Environment variables often hold the two characters \n in place of a line end.
   const blocks = [...text.replaceAll(/\\[rn]/g, '\n').matchAll(BLOCK)]
   if (blocks.length !== text.split('-----BEGIN ').length - 1) {
-    throw new StoreError(
+    throw new KeyStoreError(
       'a PEM block has no END line. In a properties file, each line of a value but the last must end in a backslash',
     )
   }

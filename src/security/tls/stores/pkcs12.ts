@@ -5,7 +5,7 @@
 import { createPrivateKey } from 'node:crypto'
 import { Asn1 } from '../asn1.ts'
 import { decrypt, hasValidMac } from './password-ciphers.ts'
-import { StoreError, WRONG_PASSWORD } from './store.ts'
+import { KeyStoreError, WRONG_PASSWORD } from './store.ts'
 import type { Store } from './store.ts'
 
 const PLAIN_DATA = '1.2.840.113549.1.7.1'
@@ -19,7 +19,8 @@ export function readPkcs12(file: Buffer, password: string): Store {
   const pfx = new Asn1(file)
   const safes = valueOf(pfx.child(1)).octets
   const mac = pfx.children[2]
-  if (mac !== undefined && !hasValidMac(mac, safes, password)) throw new StoreError(WRONG_PASSWORD)
+  if (mac !== undefined && !hasValidMac(mac, safes, password))
+    throw new KeyStoreError(WRONG_PASSWORD)
   const store: Store = { keys: [], certificates: [], trusted: [] }
   for (const safe of new Asn1(safes).children) {
     for (const bag of new Asn1(openSafe(safe, password)).children) addBag(store, bag)

@@ -9,7 +9,7 @@ import { readNamedFile } from '../../named-file.ts'
 import { JKS_HEADER, readJks } from './jks.ts'
 import { readPem } from './pem.ts'
 import { readPkcs12 } from './pkcs12.ts'
-import { StoreError } from './store.ts'
+import { KeyStoreError } from './store.ts'
 import type { Store } from './store.ts'
 
 export type StoreFiles = Pick<Disk, 'stat' | 'open'>
@@ -45,7 +45,7 @@ export class StoreReader {
     const more = chain === null ? [] : this.trusted(chain, undefined)
     return this.#decode(source, [more, password, keyPassword], (bytes) => {
       if (password === undefined && !isPem(bytes)) {
-        throw new StoreError('it is not PEM, and JKS or PKCS12 needs ssl.keystore.password')
+        throw new KeyStoreError('it is not PEM, and JKS or PKCS12 needs ssl.keystore.password')
       }
       const { keys, certificates } = readStore(bytes, password ?? '')
       const all = [...more, ...certificates].map((one) => new X509Certificate(one))
@@ -56,7 +56,7 @@ export class StoreReader {
   trusted(source: StoreSource, password: string | undefined): string[] {
     return this.#decode(source, [password], (bytes) => {
       const { trusted } = readStore(bytes, password ?? '')
-      if (trusted.length === 0) throw new StoreError('it holds no certificate')
+      if (trusted.length === 0) throw new KeyStoreError('it holds no certificate')
       return trusted.map((one) => new X509Certificate(one).toString())
     })
   }
@@ -71,7 +71,7 @@ export class StoreReader {
         this.#results.set(id, decode(bytes))
       } catch (error) {
         const malformed = 'it is damaged, or is not PEM, PKCS12 or JKS'
-        const reason = error instanceof StoreError ? error.message : malformed
+        const reason = error instanceof KeyStoreError ? error.message : malformed
         const name = isFile(source) ? `${source.key} (${source.value})` : source.key
         this.#results.set(id, new SecurityConfigError(`Cannot read ${name}: ${reason}`))
       }
@@ -109,17 +109,17 @@ function readStore(bytes: Buffer, password: string): Store {
   const text = decodeByMark(bytes)
   if (isPem(text)) return readPem(text)
   if (isPem(text.replaceAll('\0', '')))
-    throw new StoreError(`it holds zero bytes, ${UNMARKED_UTF16}`)
+    throw new KeyStoreError(`it holds zero bytes, ${UNMARKED_UTF16}`)
   return readPkcs12(bytes, password)
 }
 
 function firstKey([open]: Store['keys'], password: string): KeyObject {
-  if (open === undefined) throw new StoreError('it holds no private key')
+  if (open === undefined) throw new KeyStoreError('it holds no private key')
   try {
     return open(password)
   } catch (error) {
-    if (error instanceof StoreError) throw error
-    throw new StoreError('ssl.key.password is wrong or missing, or the private key is damaged')
+    if (error instanceof KeyStoreError) throw error
+    throw new KeyStoreError('ssl.key.password is wrong or missing, or the private key is damaged')
   }
 }
 
@@ -127,7 +127,7 @@ function firstKey([open]: Store['keys'], password: string): KeyObject {
 function identityOf(key: KeyObject, certificates: readonly X509Certificate[]): Identity {
   const own = certificates.find((certificate) => certificate.checkPrivateKey(key))
   if (own === undefined) {
-    throw new StoreError(
+    throw new KeyStoreError(
       certificates.length === 0
         ? 'the key has no certificate; add it, or set ssl.keystore.certificate.chain'
         : 'no certificate belongs to the private key',

@@ -10,7 +10,7 @@ export interface Store {
 }
 
 /** Why a store cannot be read. The message completes "Cannot read the store:". */
-export class StoreError extends Error {}
+export class KeyStoreError extends Error {}
 
 export const WRONG_PASSWORD = 'the store password is wrong or missing, or the file is damaged'
 
