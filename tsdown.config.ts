@@ -82,9 +82,9 @@ const common = {
 
 /**
  * The bundler makes a chunk for each set of commands that share a module, and a node would load
- * thirty. The code of these rooms goes together instead, lowest first. Declarations must stay out.
+ * thirty. The code of these modules goes together instead, lowest first. Declarations must stay out.
  */
-const roomChunks = [
+const moduleChunks = [
   { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
   // All that a thread for jobs loads of `io`.
   {
@@ -116,7 +116,7 @@ export default defineConfig([
       'protocol/index': 'src/protocol/index.ts',
     },
     format: 'esm',
-    outputOptions: { ...common.outputOptions, codeSplitting: { groups: roomChunks } },
+    outputOptions: { ...common.outputOptions, codeSplitting: { groups: moduleChunks } },
     clean: true,
   },
   // One file of its own for each module system: whoever embeds the log loads nothing of the server.

@@ -81,7 +81,7 @@ export class Releases {
   }
 
   /** A state was spoiled, and a program has seen the log at a later version. */
-  get wasMended(): boolean {
+  get wasFixed(): boolean {
     return this.#wasSpoiled && this.versionMin > (this.#bug?.version ?? Infinity)
   }
 

@@ -17,7 +17,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   registry: [0, 2, 100],
   replicated: [0, 4, 100],
   join: [0, 3, 60],
-  sick: [0, 1, 60],
+  degraded: [0, 1, 60],
   slow: [0, 2, 30],
   overload: [0, 1, 80],
   outage: [0, 2, 100],
@@ -52,7 +52,7 @@ const QUEUE_RARE =
   'jobs that ran early, backlogs on disk, cuts after a retry or a delay'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
-const MACHINE = 'read-only states, mended states, ways back from a full disk'
+const MACHINE = 'read-only states, fixed states, ways back from a full disk'
 const REPLICATED_COMMON = 'commits, syncs, openings of a trimmed log'
 const REPLICATED_RARE =
   'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +

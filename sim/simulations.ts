@@ -1,7 +1,7 @@
 /** All profiles of the simulator. Each loads on demand, because some need only a part of a node. */
 import type { BackupProfile } from './backup/profile.ts'
 import type { ClusterProfile } from './cluster/profile.ts'
-import type { SickProfile } from './cluster/sick/index.ts'
+import type { DegradedProfile } from './cluster/degraded/index.ts'
 import type { SlowProfile } from './cluster/slow.ts'
 import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
@@ -31,7 +31,7 @@ export interface Profiles {
   registry: RegistryProfile
   replicated: ReplicatedProfile
   join: JoinProfile
-  sick: SickProfile
+  degraded: DegradedProfile
   slow: SlowProfile
   overload: OverloadProfile
   outage: ClusterProfile
@@ -60,7 +60,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   registry: async () => (await import('./registry/index.ts')).registry,
   replicated: async () => (await import('./replicated/index.ts')).replicated,
   join: async () => (await import('./join/index.ts')).join,
-  sick: async () => (await import('./cluster/sick/index.ts')).sick,
+  degraded: async () => (await import('./cluster/degraded/index.ts')).degraded,
   slow: async () => (await import('./cluster/slow.ts')).slow,
   overload: async () => (await import('./overload/index.ts')).overload,
   outage: async () => (await import('./outage/index.ts')).outage,

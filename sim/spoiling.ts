@@ -1,4 +1,4 @@
-/** A bug in one version's `apply`, which leaves a state that no snapshot can hold. The next `migrate` mends it. */
+/** A bug in one version's `apply`, which leaves a state that no snapshot can hold. The next `migrate` fixes it. */
 import type { Prng } from '../src/base/index.ts'
 import { Violation } from './violation.ts'
 

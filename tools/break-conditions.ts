@@ -1,13 +1,13 @@
 /**
- * node tools/break-conditions.ts [--rooms NAME,...] [--seed N] [--count N] [--only N,...] [--minutes N] [--list]
+ * node tools/break-conditions.ts [--modules NAME,...] [--seed N] [--count N] [--only N,...] [--minutes N] [--list]
  * node tools/break-conditions.ts --flushes [--only PATH,...] [--resume] [--list] [TEST_FILE...]
  *
- * Measures how many mistakes the tests notice. It picks `if` statements of the rooms at random, and
+ * Measures how many mistakes the tests notice. It picks `if` statements of the modules at random, and
  * makes one condition at a time always true or always false.
  *
- * First the rooms' own tests run unbroken, to find those in which each mistake would change something.
+ * First the modules' own tests run unbroken, to find those in which each mistake would change something.
  * Only these run with the mistake, the nearest and quickest first, until one fails. For the mistakes that are
- * left, it does the same with the tests outside the rooms. All run as deep as `TEST_DEPTH` says.
+ * left, it does the same with the tests outside the modules. All run as deep as `TEST_DEPTH` says.
  *
  * With `--flushes` it deletes each flush of the product instead, or those below the paths of `--only`.
  * It exits with 1 unless each fails a test, or follows a comment that begins "No test can see this flush".
@@ -38,8 +38,8 @@ const CLIENT_USERS = [
   'test/cluster/restore*',
 ]
 
-/** For each room, the simulator's profile and the other test files that use it, without `.test.ts`. */
-const ROOMS: Partial<Record<string, { profile?: string; users?: readonly string[] }>> = {
+/** For each module, the simulator's profile and the other test files that use it, without `.test.ts`. */
+const MODULES: Partial<Record<string, { profile?: string; users?: readonly string[] }>> = {
   log: { profile: 'storage', users: ['src/embedded/**/*'] },
   machine: { profile: 'embedded', users: ['src/{store,embedded,replicated}/**/*', ...LOG_USERS] },
   store: { profile: 'embedded-store', users: ['test/store/*'] },
@@ -58,7 +58,7 @@ const { values, positionals } = parseArgs({
   options: {
     flushes: { type: 'boolean', default: false },
     resume: { type: 'boolean', default: false },
-    rooms: { type: 'string', default: 'log,replication,quorum,controller,coordinators' },
+    modules: { type: 'string', default: 'log,replication,quorum,controller,coordinators' },
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: '40' },
     only: { type: 'string' },
@@ -67,12 +67,14 @@ const { values, positionals } = parseArgs({
     list: { type: 'boolean', default: false },
   },
 })
-const rooms = values.rooms.split(',')
-for (const room of rooms) {
-  if (Object.hasOwn(ROOMS, room)) continue
-  throw new Error(`Cannot break the room "${room}": allowed are ${Object.keys(ROOMS).join(', ')}`)
+const modules = values.modules.split(',')
+for (const module of modules) {
+  if (Object.hasOwn(MODULES, module)) continue
+  throw new Error(
+    `Cannot break the module "${module}": allowed are ${Object.keys(MODULES).join(', ')}`,
+  )
 }
-const chosen = pickMistakes(rooms, Number(values.seed), Number(values.count)).filter(
+const chosen = pickMistakes(modules, Number(values.seed), Number(values.count)).filter(
   ({ number }) => values.only?.split(',').includes(String(number)) ?? true,
 )
 if (values.flushes) await deleteFlushes()
@@ -89,8 +91,8 @@ async function deleteFlushes(): Promise<void> {
 }
 
 async function measure(): Promise<void> {
-  const own = testFiles(rooms.map((room) => `src/${room}/**/*`))
-  const users = testFiles([SEEDS, ...rooms.flatMap((room) => ROOMS[room]?.users ?? [])])
+  const own = testFiles(modules.map((module) => `src/${module}/**/*`))
+  const users = testFiles([SEEDS, ...modules.flatMap((module) => MODULES[module]?.users ?? [])])
   const left = new Set(chosen)
   for (const files of [own, users.filter((file) => !own.includes(file))]) {
     if (left.size === 0) break
@@ -124,7 +126,7 @@ async function findAffectedTests(
 ): Promise<Map<Mistake, Result[]>> {
   const notes = join(temporaryFolder('affected'), 'notes')
   writeFileSync(notes, '')
-  const profiles = rooms.flatMap((room) => ROOMS[room]?.profile ?? []).join('|')
+  const profiles = modules.flatMap((module) => MODULES[module]?.profile ?? []).join('|')
   const pattern = `^(?!the seeds of (?!(${profiles}) hold))`
   const run = await whileWatched(mistakes, notes, () => runTests({ files, pattern }))
   const failed = run.results.filter(({ error }) => error !== null)

@@ -1,15 +1,15 @@
 /**
- * Holds the import order of the rooms (ARCHITECTURE.md) and the seams.
+ * Holds the import order of the modules (ARCHITECTURE.md) and the seams.
  *
- * A room may import only the rooms named for it below, and only through their `index.ts`.
+ * A module may import only the modules named for it below, and only through their `index.ts`.
  * No file of `src/` or `sim/` may import itself through others, not even for a type.
  * The world (time, disk, network, randomness) is touched only under `src/io/node`.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize, posix, relative, sep } from 'node:path'
 
-/** room → rooms it may import; `*` is every room listed above it. Lowest first. */
-const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] | '*']> = [
+/** module → modules it may import; `*` is every module listed above it. Lowest first. */
+const MAY_IMPORT: ReadonlyArray<readonly [module: string, may: readonly string[] | '*']> = [
   ['base', []],
   ['io', ['base']],
   ['world', ['base', 'io']],
@@ -194,7 +194,7 @@ const OUTSIDE_THE_SIMULATOR = [
 const WEAK_CACHE = 'src/records/compression/kept.ts'
 
 const root = normalize(join(import.meta.dirname, '..'))
-const rooms = MAY_IMPORT.map(([room]) => room)
+const modules = MAY_IMPORT.map(([module]) => module)
 const problems: string[] = []
 
 function* sourceFiles(dir: string): Generator<string> {
@@ -205,10 +205,10 @@ function* sourceFiles(dir: string): Generator<string> {
   }
 }
 
-function allowedFor(room: string): readonly string[] {
-  const index = rooms.indexOf(room)
+function allowedFor(module: string): readonly string[] {
+  const index = modules.indexOf(module)
   const may = MAY_IMPORT[index]?.[1]
-  return may === '*' ? rooms.slice(0, index) : (may ?? [])
+  return may === '*' ? modules.slice(0, index) : (may ?? [])
 }
 
 /** Every folder of the group coordinator is a kind of group, but for those that all kinds share. */
@@ -218,7 +218,7 @@ function groupKindOf(file: string): string | undefined {
   )?.[1]
 }
 
-function checkImport(file: string, room: string, specifier: string): void {
+function checkImport(file: string, module: string, specifier: string): void {
   const target = relative(join(root, 'src'), join(dirname(join(root, file)), specifier)).split(sep)
   const kind = groupKindOf(['src', ...target].join('/'))
   if (
@@ -231,17 +231,17 @@ function checkImport(file: string, room: string, specifier: string): void {
   const codecs = 'src/client/decoding/codecs/'
   if (
     ['src', ...target].join('/').startsWith(codecs) &&
-    room !== 'cli' &&
+    module !== 'cli' &&
     !file.startsWith(codecs)
   ) {
     problems.push(`${file}: a node must not run codecs, which have no time limit`)
   }
   const targetRoom = target[0] ?? ''
-  if (targetRoom === room || targetRoom === '..') return
-  if (!allowedFor(room).includes(targetRoom)) {
-    problems.push(`${file}: room '${room}' may not import '${targetRoom}' (${specifier})`)
+  if (targetRoom === module || targetRoom === '..') return
+  if (!allowedFor(module).includes(targetRoom)) {
+    problems.push(`${file}: module '${module}' may not import '${targetRoom}' (${specifier})`)
   } else if (target.at(-1) !== 'index.ts') {
-    problems.push(`${file}: import another room by its index.ts, not ${specifier}`)
+    problems.push(`${file}: import another module by its index.ts, not ${specifier}`)
   }
 }
 
@@ -275,19 +275,20 @@ function noteImports(file: string, text: string): string[] {
 let count = 0
 for (const path of sourceFiles(join(root, 'src'))) {
   const file = relative(root, path).split(sep).join('/')
-  const room = file.split('/')[1] ?? ''
-  if (!rooms.includes(room)) problems.push(`${file}: '${room}' is not a room of tools/layers.ts`)
+  const module = file.split('/')[1] ?? ''
+  if (!modules.includes(module))
+    problems.push(`${file}: '${module}' is not a module of tools/layers.ts`)
   const text = readFileSync(path, 'utf8')
   const isTest = /\.(test|fixture|suite)\.ts$/.test(file)
   count += 1
   if (!isTest) {
-    for (const specifier of noteImports(file, text)) checkImport(file, room, specifier)
+    for (const specifier of noteImports(file, text)) checkImport(file, module, specifier)
   }
   if (file === WEAK_CACHE) continue
   if (isTest || OUTSIDE_THE_SIMULATOR.some((prefix) => file.startsWith(prefix))) continue
-  if (room !== 'security' && room !== 'archive' && text.includes("from 'node:crypto'")) {
+  if (module !== 'security' && module !== 'archive' && text.includes("from 'node:crypto'")) {
     problems.push(
-      `${file}: only the rooms 'security' and 'archive' may import node:crypto; use Entropy`,
+      `${file}: only the modules 'security' and 'archive' may import node:crypto; use Entropy`,
     )
   }
   const lines = text.split('\n')
@@ -308,4 +309,6 @@ checkCircles(importsOf)
 if (count === 0) problems.push('no source file found: the check itself is broken')
 for (const problem of problems) console.error(problem)
 if (problems.length > 0) process.exit(1)
-console.log(`layers: ${count} files in ${rooms.length} rooms keep the import order and the seams`)
+console.log(
+  `layers: ${count} files in ${modules.length} modules keep the import order and the seams`,
+)

@@ -107,7 +107,7 @@ jobs:
           - docs-console
           - backup-queue
           - nodes
-          - rooms
+          - modules
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container: *debian

@@ -7,7 +7,7 @@ import type { FormField } from './change-dialog.tsx'
 import { AccessList } from './list.tsx'
 
 const PASSWORD: FormField = ['password', 'Password', 'empty: a random one']
-const RIGHTS: FormField[] = [
+const PERMISSIONS: FormField[] = [
   ['produce', 'Writes to topics', 'orders, shop.*'],
   ['consume', 'Reads topics'],
   ['groups', 'In groups', "empty: the user's name"],
@@ -27,7 +27,7 @@ export function Users() {
       columns={[
         ['User', (it) => it.name, 'word', 'name'],
         hasAuthorizer && [
-          'Rights',
+          'Permissions',
           ({ name, acls, isSuperUser }) => (
             <a href={href('acls', { principal: `User:${name}` })}>
               {isSuperUser ? 'super user' : count(acls, 'ACL')}
@@ -42,11 +42,11 @@ export function Users() {
             <>
               {hasAuthorizer && (
                 <ChangeButton
-                  text="Give rights"
-                  title="Give the rights"
+                  text="Give permissions"
+                  title="Give the permissions"
                   name="grant"
                   form={{ ...EMPTY, name }}
-                  fields={RIGHTS}
+                  fields={PERMISSIONS}
                 />
               )}
               <ChangeButton
@@ -74,7 +74,7 @@ export function Users() {
         title="Create a user"
         name="createUser"
         form={EMPTY}
-        fields={[['name', 'Name'], PASSWORD, ...(hasAuthorizer ? RIGHTS : [])]}
+        fields={[['name', 'Name'], PASSWORD, ...(hasAuthorizer ? PERMISSIONS : [])]}
       />
     </AccessList>
   )

@@ -28,7 +28,7 @@ export function MoveOffsets({ group, isQueue, topics }: OfGroup & { topics: read
     const [file] = input.files ?? []
     if (file)
       task.run(async () => setMoves(await ask('planImport', { group, csv: await textOf(file) })))
-    // So that the same file can be chosen again, after it was mended.
+    // So that the same file can be chosen again, after it was fixed.
     input.value = ''
   }
   return (

@@ -487,7 +487,7 @@ tests:
               summary: 'The backup is 8m 0s old.'
               runbook_url: docs/operations/runbook.md#highwaterbackupold
 
-  # The archiver mends damage at minute 10. At minute 30 the archive is emptied.
+  # The archiver fixes damage at minute 10. At minute 30 the archive is emptied.
   - interval: 1m
     input_series:
       - series: highwater_backup_restorable{job="highwater", instance="a:9644"}

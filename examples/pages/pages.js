@@ -5,7 +5,7 @@
  *   pages change in memory only; the file follows at the next checkpoint.
  * - Every page begins with a checksum, its number, and the offset of the log that it has reached (its LSN). Replay applies to a page only what is newer.
  * - A checkpoint writes the dirty pages, and then removes from the log what they contain: the log starts where replay has to start.
- * - A power cut may tear a page that is being written in place, and redo records cannot mend one: they say what changes, not what was there. So a
+ * - A power cut may tear a page that is being written in place, and redo records cannot fix one: they say what changes, not what was there. So a
  *   checkpoint writes its pages to a second file first and flushes that (InnoDB calls it the doublewrite buffer). Recovery takes a torn page from there.
  */
 import { crc32 } from 'node:zlib'

@@ -136,7 +136,7 @@ async function changeSetting(admin: User, name: string, isOn: boolean): Promise<
 }
 
 async function changeAcl(admin: User, principal: string, isOn: boolean): Promise<void> {
-  const right = { operation: READ, permissionType: ALLOW }
+  const permission = { operation: READ, permissionType: ALLOW }
   const acl = { resourceType: TOPIC, resourceName: INPUTS, resourcePatternType: LITERAL, host: '*' }
   const filter = {
     resourceTypeFilter: TOPIC,
@@ -149,14 +149,14 @@ async function changeAcl(admin: User, principal: string, isOn: boolean): Promise
         to: null,
         api: [kafka.CreateAclsRequest, kafka.CreateAclsResponse],
         version: 3,
-        request: { creations: [{ ...acl, ...right, principal }] },
+        request: { creations: [{ ...acl, ...permission, principal }] },
         pick: ({ results }) => results[0],
       })
     : await admin.send({
         to: null,
         api: [kafka.DeleteAclsRequest, kafka.DeleteAclsResponse],
         version: 3,
-        request: { filters: [{ ...filter, ...right, principalFilter: principal }] },
+        request: { filters: [{ ...filter, ...permission, principalFilter: principal }] },
         pick: ({ filterResults }) => filterResults[0],
       })
   expectOneOf('A change of ACLs', errorCode)

@@ -17,7 +17,7 @@ export const SUBJECTS: Readonly<Record<ProfileName, string>> = {
   registry: 'sim/registry src/registry src/formats',
   replicated: 'sim/replicated src/replicated src/machine src/client',
   join: 'sim/join src/node/cluster src/node/storage src/quorum',
-  sick: 'sim/cluster/sick src/liveness src/log/disk src/replication',
+  degraded: 'sim/cluster/degraded src/liveness src/log/disk src/replication',
   slow: 'sim/cluster/slow.ts sim/cluster/stalls.ts src/liveness src/rpc',
   overload: 'sim/overload src/server/admission src/server/connections src/server/fetch',
   outage: 'sim/outage src/controller/partitions src/replication/log-verification',

@@ -4,7 +4,7 @@ import type { RunningNode } from '../../src/node/index.ts'
 import type { World } from '../index.ts'
 import { Violation } from '../violation.ts'
 
-/** Runs the costly checks of a node's rooms. Call it between two steps of the node's process. */
+/** Runs the costly checks of a node's modules. Call it between two steps of the node's process. */
 export function checkInvariants({ parts }: RunningNode): void {
   parts.logs.checkInvariants()
   parts.quorum.checkInvariants()

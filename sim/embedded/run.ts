@@ -103,7 +103,7 @@ export class EmbeddedRun {
         ? !this.shadow.mayHaveLostTail
         : this.#machineShadow.opens > opens
     if (!isChecked) throw new Violation('recovery', 'a healthy disk fails')
-    if (this.#releases.wasMended) this.#count('mended states')
+    if (this.#releases.wasFixed) this.#count('fixed states')
     this.#readOnly?.kill()
     if (this.#profile.machine !== null || this.shadow.end <= this.shadow.startMax) return
     await checkLostSegments(this.machine.process('last'), this.#prng, this.shadow.end)

@@ -78,9 +78,9 @@ export class Backup {
           const isOfState = /queue-state[^.]/.test(frame.toString('latin1'))
           if (isOfState) reading.newIdCount = 0
           if (!this.#prng.chance(isOfState ? 0.7 : 0.1)) return write(buffers, onSent)
-          const idCount = ledger.ownIds.size
+          const idCount = ledger.customIds.size
           clock.after(this.#prng.int(...LATE_MS), () => {
-            if (isOfState) reading.newIdCount = ledger.ownIds.size - idCount
+            if (isOfState) reading.newIdCount = ledger.customIds.size - idCount
             write([frame], onSent)
           })
           return true

@@ -5,7 +5,7 @@ import type { Emptyings } from './emptyings.ts'
 /** The times of its `add`, as in the ledger. */
 interface AddedJob {
   readonly id: string | null
-  readonly hasOwnId: boolean
+  readonly hasCustomId: boolean
   readonly addedMs: number
   readonly confirmedMs: number
 }

@@ -5,7 +5,7 @@ import type { Scene } from './scene.ts'
 /** As in the ledger. */
 interface Entry {
   readonly addedMs: number
-  readonly hasOwnId: boolean
+  readonly hasCustomId: boolean
 }
 
 interface Call {
@@ -52,8 +52,8 @@ export class Emptyings {
   }
 
   /** After a call that has failed, an id may still belong to a job that is about to be cancelled. */
-  mayHaveCancelled({ addedMs, hasOwnId }: Entry): boolean {
-    return this.#calls.some((it) => it.endedMs >= addedMs || (hasOwnId && !it.hasSucceeded))
+  mayHaveCancelled({ addedMs, hasCustomId }: Entry): boolean {
+    return this.#calls.some((it) => it.endedMs >= addedMs || (hasCustomId && !it.hasSucceeded))
   }
 
   checkStart(entry: Entry, what: string): void {

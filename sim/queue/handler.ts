@@ -73,8 +73,8 @@ export class Handler {
     const { lockMs, timeoutMs } = this.#scene.profile.queue
     const { clock } = this.#process.io
     const prng = this.#prng
-    const { isMended, failures } = job.value
-    const kind = isMended ? 'quick' : job.value.kind
+    const { isFixed, failures } = job.value
+    const kind = isFixed ? 'quick' : job.value.kind
     if (kind === 'hanging') {
       this.#ledger.fails(job, timeoutMs)
       return never()

@@ -23,11 +23,11 @@ export interface Entry {
   readonly number: number
   readonly kind: JobKind
   /** The cause of its failures is gone, so it behaves like a quick job. */
-  isMended: boolean
+  isFixed: boolean
   /** How many attempts of a flaky job fail. */
   readonly failures: number
   readonly delayMs: number
-  readonly hasOwnId: boolean
+  readonly hasCustomId: boolean
   id: string | null
   /** In world time. The second is Infinity unless the call has succeeded. */
   readonly addedMs: number
@@ -84,8 +84,8 @@ export class Ledger {
   }
 
   /** The custom job ids so far. */
-  get ownIds(): Set<string> {
-    return new Set(this.#entries.filter((it) => it.hasOwnId).map(({ id }) => String(id)))
+  get customIds(): Set<string> {
+    return new Set(this.#entries.filter((it) => it.hasCustomId).map(({ id }) => String(id)))
   }
 
   /** The ids of the jobs that need not run any more, because they are done or may be cancelled. */
@@ -105,10 +105,14 @@ export class Ledger {
 
   /** Makes up a job, which the caller adds at once with its delay and its custom job id. */
   drawJob(): Entry {
-    const { delayMsMax, ownIdChance } = this.#scene.profile.queue
+    const { delayMsMax, customIdChance } = this.#scene.profile.queue
     const prng = this.#prng
     const delayMs = prng.chance(0.2) ? prng.int(1, delayMsMax) : 0
-    return this.enter(this.#drawKind(), delayMs, prng.chance(ownIdChance) ? this.#drawId() : null)
+    return this.enter(
+      this.#drawKind(),
+      delayMs,
+      prng.chance(customIdChance) ? this.#drawId() : null,
+    )
   }
 
   /** The same without options, for the existing topic. */
@@ -118,16 +122,16 @@ export class Ledger {
     return entry
   }
 
-  enter(kind: JobKind, delayMs = 0, ownId: string | null = null): Entry {
+  enter(kind: JobKind, delayMs = 0, customId: string | null = null): Entry {
     const { world, profile } = this.#scene
     const entry: Entry = {
       number: this.#entries.length,
       kind,
-      isMended: false,
+      isFixed: false,
       failures: this.#prng.int(1, profile.queue.attempts - 1),
       delayMs,
-      hasOwnId: ownId !== null,
-      id: ownId,
+      hasCustomId: customId !== null,
+      id: customId,
       addedMs: world.nowMs,
       confirmedMs: Infinity,
       isJob: false,
@@ -157,14 +161,14 @@ export class Ledger {
   cancelling(entry: Entry): (isCancelled: boolean) => void {
     const { world } = this.#scene
     // A custom job id may belong to another call's job.
-    const wasStored = !entry.hasOwnId && entry.confirmedMs < world.nowMs
+    const wasStored = !entry.hasCustomId && entry.confirmedMs < world.nowMs
     const wasDone = wasStored && entry.isDone
     const knownState = this.#watch(String(entry.id))
     const note = this.#cancellations.begin(String(entry.id))
     world.note(`operator: cancels ${entry.id}`)
     return (isCancelled) => {
       note(isCancelled)
-      const known = entry.hasOwnId ? knownState(Number(isCancelled)) : null
+      const known = entry.hasCustomId ? knownState(Number(isCancelled)) : null
       if (known !== null && isCancelled !== (known === 'delayed')) {
         throw new Violation('cancel', `it says ${isCancelled} of ${entry.id}, which is ${known}`)
       }
@@ -183,7 +187,7 @@ export class Ledger {
   runningNow(entry: Entry): (isDue: boolean) => void {
     const { world, profile } = this.#scene
     const isOnlyCall = !this.#earlyIds.has(entry.id)
-    const wasStored = !entry.hasOwnId && entry.confirmedMs < world.nowMs
+    const wasStored = !entry.hasCustomId && entry.confirmedMs < world.nowMs
     this.#earlyIds.add(entry.id)
     world.note(`operator: runs ${entry.id} now`)
     return (isDue) => {
@@ -212,7 +216,7 @@ export class Ledger {
       if (count === null) return note(null)
       const unstarted = stored.filter((it) => !it.isJob)
       // Without a row, a job that a dead worker had received counts as running.
-      const isExact = (it: Entry): boolean => this.isUndisturbed || it.hasOwnId
+      const isExact = (it: Entry): boolean => this.isUndisturbed || it.hasCustomId
       const cancelled = unstarted.filter(
         (it) => this.#isDelayed(it) || (it.addedMs > this.pausedMs && isExact(it)),
       )
@@ -270,14 +274,14 @@ export class Ledger {
   /** Call it with `counts`. Jobs move meanwhile, so the ledger has only bounds. */
   counting(): (counts: JobCounts) => void {
     const { profile } = this.#scene
-    const { ownIdChance, cancels, retriesLetters, timing, mishapKinds } = profile.queue
+    const { customIdChance, cancels, retriesLetters, timing, mishapKinds } = profile.queue
     const running = [...this.running]
     const stored = this.#entries.filter((it) => it.confirmedMs < Infinity)
     return (counts) => {
       // A job that is cancelled or a duplicate can be subtracted from a figure that was read earlier.
       const mayBeDropped = (it: Entry): boolean =>
         this.#cancellations.mayBeCancelled(it) ||
-        (it.hasOwnId && this.#entriesOf(String(it.id)).length > 1)
+        (it.hasCustomId && this.#entriesOf(String(it.id)).length > 1)
       const retryCount = this.#entries.reduce((sum, { retries }) => sum + retries, 0)
       const delayed = stored.filter((it) => this.#isDelayed(it))
       const delayedMin =
@@ -298,7 +302,7 @@ export class Ledger {
         throw new Violation('counts', `${JSON.stringify(counts)}, but ${bounds}`)
       }
       this.#scene.count('checked counts')
-      const hasDiscards = ownIdChance > 0 || cancels || retriesLetters || profile.queue.empties
+      const hasDiscards = customIdChance > 0 || cancels || retriesLetters || profile.queue.empties
       const waitingMin = hasDiscards ? 0 : running.filter((it) => this.#stillRuns(it)).length
       const mayDie = this.#entries.filter(({ kind }) => kind !== 'quick')
       const deadMax = this.isUndisturbed && !retriesLetters ? mayDie.length : Infinity
@@ -456,7 +460,7 @@ export class Ledger {
   }
 
   #checkId(entry: Entry, id: string): void {
-    if (entry.hasOwnId && entry.id === id) return
+    if (entry.hasCustomId && entry.id === id) return
     entry.id ??= id
     if (entry.id === id && (this.#ids.get(id) ?? entry) === entry) this.#ids.set(id, entry)
     else throw new Violation('id', `${nameOf(entry)} has the id ${id}, which is not its own`)
@@ -464,7 +468,7 @@ export class Ledger {
 
   /** Often that of a call without an answer, as after a crash, or that of a recent one. */
   #drawId(): string {
-    const earlier = this.#entries.filter(({ hasOwnId }) => hasOwnId)
+    const earlier = this.#entries.filter(({ hasCustomId }) => hasCustomId)
     const unanswered = earlier.filter(({ confirmedMs }) => confirmedMs === Infinity)
     const choice = this.#prng.pick([[], [], unanswered, earlier.slice(-8)])
     return choice.length === 0 ? `order ${earlier.length}` : String(this.#prng.pick(choice).id)

@@ -37,7 +37,7 @@ export class Operator {
 
   /** Resolves when the faults have ended, and all its calls are answered. */
   async run(): Promise<void> {
-    const { retriesLetters, cancels, pauses, timing, ownIdChance, cuts, empties } =
+    const { retriesLetters, cancels, pauses, timing, customIdChance, cuts, empties } =
       this.#scene.profile.queue
     await Promise.all([
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
@@ -47,7 +47,7 @@ export class Operator {
       // Each call excuses the loss of all earlier jobs, so there are few.
       empties && this.#repeat(3_000, () => this.#cancelAll(), 2),
       empties && this.#repeat(6_000, () => this.#cancelAll(), 1),
-      ownIdChance > 0 && this.#repeat(600, () => this.#get()),
+      customIdChance > 0 && this.#repeat(600, () => this.#get()),
       this.#repeat(4_000, () => this.#count()),
       (cuts?.erases ?? erases(this.#scene.world)) && this.#repeat(2_000, () => this.#erase()),
       pauses && this.#repeat(3_000, () => this.#pause()),
@@ -55,7 +55,7 @@ export class Operator {
     ])
   }
 
-  /** Runs some dead letters again, most with their cause mended, and often from two programs at once. */
+  /** Runs some dead letters again, most with their cause fixed, and often from two programs at once. */
   async retryLetters(): Promise<void> {
     const prng = this.#prng
     const letters = await lettersOf(this.#client).catch((error: unknown) => {
@@ -66,9 +66,9 @@ export class Operator {
     const callers = this.#ready().filter((_, index) => index === 0 || prng.chance(0.6))
     if (chosen.length === 0 || callers.length === 0) return
     for (const entry of chosen.map((letter) => this.#ledger.checkLetter(letter))) {
-      entry.isMended ||= ['hanging', 'crashing'].includes(entry.kind) || prng.chance(0.7)
+      entry.isFixed ||= ['hanging', 'crashing'].includes(entry.kind) || prng.chance(0.7)
       // A job that fails again is a new letter, which the next caller may find.
-      entry.retries += entry.isMended ? 1 : callers.length
+      entry.retries += entry.isFixed ? 1 : callers.length
     }
     if (callers.length > 1) this.#scene.count('concurrent retries')
     const ids = chosen.map(({ job }) => job.id)
@@ -106,7 +106,7 @@ export class Operator {
     const counts = JSON.stringify(await program?.call((queue) => queue.counts()))
     const dead = (await lettersOf(this.#client)).length
     if (counts !== JSON.stringify({ waiting: 0, delayed: 0, dead })) return `counts says ${counts}`
-    const ids = [...ledger.ownIds]
+    const ids = [...ledger.customIds]
     const jobs = await program?.call((queue) =>
       Promise.all(ids.map((id) => queue.get(id).then(ledger.getting(id)))),
     )
@@ -175,7 +175,7 @@ export class Operator {
   }
 
   async #get(): Promise<void> {
-    const ids = [...this.#ledger.ownIds].slice(-8)
+    const ids = [...this.#ledger.customIds].slice(-8)
     if (ids.length === 0) return
     const id = this.#prng.pick(ids)
     await this.#anyProgram()?.call((queue) => queue.get(id).then(this.#ledger.getting(id)))

@@ -60,7 +60,7 @@ export interface QueuePlan {
   readonly restarts: number
   readonly mishapKinds: readonly MishapKind[]
   /** The share of the jobs that are added with an id of their own. */
-  readonly ownIdChance: number
+  readonly customIdChance: number
   /** Of the schedule, which is due each second. Null: there is none. */
   readonly timing: Timing | null
   readonly cancels: boolean
@@ -104,7 +104,7 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
   const mayLoseReplica = cluster.replicationFactor === 3 && cluster.minInsyncReplicas < 3
   const plan = drawPlan(prng, mayLoseReplica && !isCalm && bounds.faultsMax !== 0)
   // Only with several leaders can the requests of one step of a reading be far apart.
-  const restores = plan.ownIdChance > 0 && seed % (cluster.nodes.length > 1 ? 2 : 5) === 0
+  const restores = plan.customIdChance > 0 && seed % (cluster.nodes.length > 1 ? 2 : 5) === 0
   const queue = {
     ...plan,
     restores,
@@ -153,7 +153,7 @@ function drawWithCuts(seed: number, bounds: ProfileBounds): QueueProfile {
   }
   // These features need the shared state.
   const plain = {
-    ownIdChance: 0,
+    customIdChance: 0,
     timing: null,
     cancels: false,
     pauses: false,
@@ -223,7 +223,7 @@ function drawPlan(
     retriesLetters: prng.chance(0.5),
     restarts: prng.pick([0, 0, 1, 5]),
     mishapKinds: [prng.pick(MISHAP_KINDS), ...MISHAP_KINDS.filter(() => prng.chance(0.25))],
-    ownIdChance: prng.pick([0, 0.3, 0.9]),
+    customIdChance: prng.pick([0, 0.3, 0.9]),
     timing: prng.pick([null, null, { everyMs: 1_000 }, { cron: '* * * * * *' }]),
     cancels: prng.chance(0.4),
     pauses: prng.chance(0.25),

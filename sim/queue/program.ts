@@ -189,7 +189,7 @@ export class Program {
 
   readonly #decode = (bytes: Buffer): Entry => {
     const entry = this.#ledger.entryOf(bytes)
-    if (entry.kind === 'undecodable' && !entry.isMended) throw new SyntaxError('Unexpected token')
+    if (entry.kind === 'undecodable' && !entry.isFixed) throw new SyntaxError('Unexpected token')
     return entry
   }
 

@@ -50,12 +50,12 @@ export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup
   const process = machine.process('app')
   const client = scene.clientOn(process, undefined, undefined, plans)
   const losesJobs = profile.seed % 3 === 0
-  const { runs, known } = await addAgainAndDrain(scene, client, ledger.ownIds, losesJobs)
+  const { runs, known } = await addAgainAndDrain(scene, client, ledger.customIds, losesJobs)
   const letters = await lettersOf(client)
   for (const letter of letters) ledger.checkLetter(letter)
   const dead = new Set(letters.map(({ job }) => job.id))
   const { settledIds, newIdCount } = readingOf(pointId)
-  for (const own of ledger.ownIds) {
+  for (const own of ledger.customIds) {
     const count = runs.get(own)?.size ?? 0
     if (losesJobs && ledger.mayHaveTwoJobs(own)) continue
     if (

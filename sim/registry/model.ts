@@ -1,4 +1,4 @@
-/** What one subject of a registry on a single machine would answer. It shares no code with the room. */
+/** What one subject of a registry on a single machine would answer. It shares no code with the module. */
 
 /** An Avro record, as the names of its fields: `a b?` has a required `a`, and a `b` with a default. */
 export type Shape = string

@@ -92,7 +92,7 @@ export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>
     this.#readOnly?.end()
     const { wayBack } = this.profile.log
     if (wayBack) await fillNodes({ ...this.#surroundings, cluster, poller }, wayBack)
-    if (this.#releases.wasMended) this.scene.count('mended states')
+    if (this.#releases.wasFixed) this.scene.count('fixed states')
     this.scene.count(`logs that end at version ${this.#releases.versionMin}`)
     cluster.kill()
   }

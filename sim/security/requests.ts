@@ -1,4 +1,4 @@
-/** The requests of ordinary users, each with the right that it needs. */
+/** The requests of ordinary users, each with the permission that it needs. */
 import * as m from '../../src/protocol/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'

@@ -1,4 +1,4 @@
-/** One seed of the security profile: users work while an administrator changes their rights. */
+/** One seed of the security profile: users work while an administrator changes their permissions. */
 import { CreateTopicsRequest, CreateTopicsResponse, errorName } from '../../src/protocol/index.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { ClusterScene } from '../cluster/scene.ts'
@@ -96,7 +96,7 @@ export class SecurityScenario extends Scenario<ClusterScene<SecurityProfile>> {
     // A controller can decide while its node is starting, before the witness sees its images.
     if (isForwarded && !(wereAllUp && starts === this.cluster.starts)) return
     const deciders = isForwarded ? nodes.map(({ id }) => id) : [nodeId]
-    // A Fetch that waits needs the right when a record arrives, not only when it began.
+    // A Fetch that waits needs the permission when a record arrives, not only when it began.
     const sinceMs = Math.max(sentMs, ...this.#read(given.name, answer))
     this.#witness.judge(action, isServed, deciders, sinceMs)
   }

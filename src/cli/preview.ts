@@ -3,20 +3,24 @@
  * cluster. The preview prints its plan even if a check fails, so that a user with few permissions
  * can prepare a step for another user.
  */
-import { checkClusterRights, checkGroupRight, checkTopicRights } from '../client/admin/index.ts'
-import { KafkaError, MissingRightError, nullOnError } from '../client/index.ts'
+import {
+  checkClusterPermissions,
+  checkGroupPermission,
+  checkTopicPermissions,
+} from '../client/admin/index.ts'
+import { KafkaError, MissingPermissionError, nullOnError } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { note, noteMissing } from './command-kit.ts'
 import { oneLine } from './output.ts'
 
 /** What the execution needs. */
-interface Rights {
-  readonly cluster?: Parameters<typeof checkClusterRights>[2]
+interface Permissions {
+  readonly cluster?: Parameters<typeof checkClusterPermissions>[2]
   readonly topics?: readonly [
     names: readonly string[],
-    ...rights: Parameters<typeof checkTopicRights>[3],
+    ...permissions: Parameters<typeof checkTopicPermissions>[3],
   ]
-  readonly group?: readonly [name: string, right: Parameters<typeof checkGroupRight>[3]]
+  readonly group?: readonly [name: string, permission: Parameters<typeof checkGroupPermission>[3]]
 }
 
 /** Says why the cluster would refuse the execution, and makes the command fail after its plan. */
@@ -28,16 +32,16 @@ export function noteRefusal(errorCode: number, action: string, detail?: string):
  * Without `--execute` and `--dry-run`, a missing permission fails nothing: scripts look offsets up
  * that way.
  */
-export function onMissingRight(options: { execute?: boolean; dryRun?: boolean }) {
+export function onMissingPermission(options: { execute?: boolean; dryRun?: boolean }) {
   if (options.execute || options.dryRun) return noteMissing
   return (error: Error): void => note(oneLine(`--execute would be refused: ${error.message}`))
 }
 
-/** Runs a check that throws MissingRightError. A check that gets no answer fails no preview. */
+/** Runs a check that throws MissingPermissionError. A check that gets no answer fails no preview. */
 export async function previewCheck(check: Promise<void>, onMissing = noteMissing): Promise<void> {
   await nullOnError(check, (error) => {
-    if (error instanceof MissingRightError) onMissing(error)
-    else note(oneLine(`the rights were not checked: ${error.message}`))
+    if (error instanceof MissingPermissionError) onMissing(error)
+    else note(oneLine(`the permissions were not checked: ${error.message}`))
   })
 }
 
@@ -46,19 +50,19 @@ export async function previewCheck(check: Promise<void>, onMissing = noteMissing
  *
  * @param action follows "Cannot"
  */
-export async function previewRights(
+export async function previewPermissions(
   client: ClusterClient,
   action: string,
-  { cluster, topics, group }: Rights,
+  { cluster, topics, group }: Permissions,
   onMissing = noteMissing,
 ): Promise<void> {
   const preview = (check: Promise<void>) => previewCheck(check, onMissing)
-  if (cluster !== undefined) await preview(checkClusterRights(client, action, cluster))
+  if (cluster !== undefined) await preview(checkClusterPermissions(client, action, cluster))
   if (topics !== undefined && topics[0].length > 0) {
-    const [names, ...rights] = topics
-    await preview(checkTopicRights(client, action, [...new Set(names)], rights))
+    const [names, ...permissions] = topics
+    await preview(checkTopicPermissions(client, action, [...new Set(names)], permissions))
   }
   // Asking for a coordinator would create the topic of the offsets.
   if (group !== undefined && !(await client.lacksCoordinatorTopicFor('group')))
-    await preview(checkGroupRight(client, action, ...group))
+    await preview(checkGroupPermission(client, action, ...group))
 }

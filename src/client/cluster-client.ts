@@ -188,12 +188,12 @@ export class ClusterClient {
   async metadata(
     topics: readonly string[] | null,
     allowAutoTopicCreation = false,
-    { withRights = false } = {},
+    { withPermissions = false } = {},
   ): Promise<ClusterMetadata> {
     const request = {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation,
-      includeTopicAuthorizedOperations: withRights,
+      includeTopicAuthorizedOperations: withPermissions,
     }
     const ask = () => this.send(MetadataRequest, MetadataResponse, request)
     const answer = await (this.#isPatient ? retry(this, ask) : ask())

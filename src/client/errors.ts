@@ -29,7 +29,7 @@ export class KafkaError extends Error {
  * A check before an operation has found that a permission is missing, so no node has logged a
  * denial.
  */
-export class MissingRightError extends KafkaError {}
+export class MissingPermissionError extends KafkaError {}
 
 /** Throws {@link KafkaError} unless `errorCode` is 0. */
 export function checkError(errorCode: number, action: string, detail?: string | null): void {

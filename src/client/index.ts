@@ -12,7 +12,7 @@ export {
   errorsPerAddress,
   isAuthenticationFailure,
   KafkaError,
-  MissingRightError,
+  MissingPermissionError,
   isRetriable,
   isTimeout,
   AuthenticationError,

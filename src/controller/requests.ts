@@ -120,7 +120,7 @@ interface TopicWish {
 /** The controller as a broker sees it. */
 export interface TopicCreator extends ClusterController {
   /**
-   * Creates an internal or auto-created topic if it is missing, with the broker's own rights.
+   * Creates an internal or auto-created topic if it is missing, with the broker's own permissions.
    * Resolves with an error code, which is 0 if the topic already existed.
    */
   readonly ensureTopic: (name: string, wish?: TopicWish) => Promise<number>

@@ -1,6 +1,6 @@
 /** Decides what the sender of an HTTP request may see and do. Pure. */
 import { isLoopback } from '../io/index.ts'
-import type { Access, Authorizer, Right } from '../security/acls/index.ts'
+import type { Access, Authorizer, Permission } from '../security/acls/index.ts'
 import { ANONYMOUS } from '../security/index.ts'
 import type { Session } from '../security/index.ts'
 
@@ -27,12 +27,12 @@ export function httpCallerOf(session: Session, authorizer: Authorizer | null): H
   return { session, access: authorizer?.accessOf(session, 'HTTP') ?? null }
 }
 
-/** Names the right that the visitor lacks; null if the visitor has it. Audited. */
-export function refusalOf(visitor: HttpCaller | null, ...right: Right): string | null {
-  if (visitor === null || visitor.access?.isAuthorized(...right) !== false) return null
-  const [operation, type, name] = right
+/** Names the permission that the visitor lacks; null if the visitor has it. Audited. */
+export function refusalOf(visitor: HttpCaller | null, ...permission: Permission): string | null {
+  if (visitor === null || visitor.access?.isAuthorized(...permission) !== false) return null
+  const [operation, type, name] = permission
   const resource = name === undefined ? 'the cluster' : `${type.toLowerCase()} '${name}'`
-  return `${visitor.session.principal} has no right to ${operation} ${resource}`
+  return `${visitor.session.principal} has no permission to ${operation} ${resource}`
 }
 
 /** For filtering lists. */

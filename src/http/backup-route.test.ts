@@ -17,7 +17,7 @@ test('the report names no topic that the visitor may not describe', async () => 
     gaps: topics.map((topic) => ({ topic, partition: 0 })),
     troubles: topics.flatMap((topic) => [`Lost ${topic}-0: why`, `Lost ${topic}/${topicId}/12.`]),
   } as unknown as ArchiverReport
-  const access = { isAuthorizedUnaudited: (...right: string[]) => right[2] === 'mine' }
+  const access = { isAuthorizedUnaudited: (...permission: string[]) => permission[2] === 'mine' }
   const node = servedNode({ archiverReport: async () => report })
   const text = JSON.stringify(await backupReport(node, { access } as unknown as HttpCaller, true))
   expect(text).not.toContain('secret')

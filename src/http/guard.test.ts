@@ -150,7 +150,7 @@ test('a browser that is refused gets a page in words, and a program gets JSON', 
   const page = await get('/', { authorization, accept })
   expect([page.status, page.headers.get('content-type')]).toEqual([403, 'text/html; charset=utf-8'])
   const text = await page.text()
-  expect(text).toContain('User:&#60;b&#62;\\u202e has no right to DESCRIBE the cluster')
+  expect(text).toContain('User:&#60;b&#62;\\u202e has no permission to DESCRIBE the cluster')
   expect(text).toContain('highwater acl create')
 
   const login = await get('/console/login', { accept })

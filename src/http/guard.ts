@@ -45,7 +45,7 @@ const UNKNOWN_PEER: HttpPeer = { host: '', isTls: false, certificate: null }
 const LOG_EVERY_MS = 60_000
 const WITHOUT_LOGIN = '. To show /metrics and /api to everybody, set http.allow.anonymous=true'
 const HOW_TO_GET_IN =
-  "Every user of this port needs that right. An administrator grants it with 'highwater acl create --allow User:NAME --operation describe --cluster'. A browser keeps its login until it closes, so use a private window to log in as another user."
+  "Every user of this port needs that permission. An administrator grants it with 'highwater acl create --allow User:NAME --operation describe --cluster'. A browser keeps its login until it closes, so use a private window to log in as another user."
 
 export class HttpGuard {
   readonly #options: GuardOptions

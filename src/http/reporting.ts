@@ -15,7 +15,7 @@ import { openFilesMax, TimeSlice } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
 import type { Partition } from '../replication/index.ts'
-import type { Right } from '../security/acls/index.ts'
+import type { Permission } from '../security/acls/index.ts'
 import { seesTopic } from './access.ts'
 import type { HttpCaller } from './access.ts'
 import type { ServedNode } from './route.ts'
@@ -169,9 +169,10 @@ const NAME_PRINCIPALS = /^(change|topic)\./
 /** Other events may name anything in their text, so only those who administer the cluster see them. */
 export function seesEvent(visitor: HttpCaller | null, { event, fields }: NodeEvent): boolean {
   if (NAME_PRINCIPALS.test(event)) {
-    const right = rightToSee(event, fields)
+    const permission = permissionToSee(event, fields)
     return (
-      visitor?.login !== 'missing' && visitor?.access?.isAuthorizedUnaudited(...right) !== false
+      visitor?.login !== 'missing' &&
+      visitor?.access?.isAuthorizedUnaudited(...permission) !== false
     )
   }
   if (ABOUT_NODES.test(event) || visitor?.login !== undefined) return true
@@ -180,8 +181,11 @@ export function seesEvent(visitor: HttpCaller | null, { event, fields }: NodeEve
   return visitor?.access?.isAuthorizedUnaudited('ALTER', 'CLUSTER') !== false
 }
 
-/** The right with which Kafka's protocol describes what a change is about. */
-function rightToSee(event: string, { resourceType, resource }: NodeEvent['fields']): Right {
+/** The permission with which Kafka's protocol describes what a change is about. */
+function permissionToSee(
+  event: string,
+  { resourceType, resource }: NodeEvent['fields'],
+): Permission {
   const hasValues = event === 'change.config' || event === 'change.quota'
   const operation = hasValues ? 'DESCRIBE_CONFIGS' : 'DESCRIBE'
   if (resourceType !== 'topic' && resourceType !== 'group') return [operation, 'CLUSTER']

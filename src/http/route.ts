@@ -57,14 +57,14 @@ export type ConsoleJob =
   | { readonly kind: 'files'; readonly query: string }
   | { readonly kind: 'ask' | 'messages' | 'change'; readonly name: string }
 
-/** What the room `console` does for the routes. They have checked the visitor's access before. */
+/** What the module `console` does for the routes. They have checked the visitor's access before. */
 export interface WebConsole {
   /** Null if the console's files are installed. */
   readonly whyNoFiles: string | null
   /** Starts the worker thread, so that the first call need not wait for it. */
   warmUp(): void
   pageFile(name: string, request: Request): Promise<Response>
-  /** Lets the worker thread answer, with the visitor's rights. Logs what it has changed. */
+  /** Lets the worker thread answer, with the visitor's permissions. Logs what it has changed. */
   ask(job: ConsoleJob, request: Request, visitor: HttpCaller | null): Promise<Response>
   /** Ends the live streams and the worker thread. */
   close(): Promise<void>
@@ -80,7 +80,7 @@ export type Who =
   | 'login'
   /** A reader with DESCRIBE on the topic in the path. */
   | 'topic'
-  /** A reader whose rights the brokers check, because the console asks them as that user. */
+  /** A reader whose permissions the brokers check, because the console asks them as that user. */
   | 'client'
   /** A reader to whom the console may show messages. */
   | 'messages'

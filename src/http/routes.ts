@@ -103,7 +103,7 @@ export const ROUTES: readonly Route[] = [
       after: 'only events with a higher `number`; 400 if it is no integer',
       login: '`true` gives 401 instead of a list without the changes',
     },
-    doc: "`{events}`: the node's recent [notable events](log-events.md), oldest first, each as a `NodeEvent`. The caller's rights filter the list. With an authorizer, [changes](../operations/logs.md#who-changed-what) and refused topics need a login on loopback too, and without one the answer has `changesHidden: true`.",
+    doc: "`{events}`: the node's recent [notable events](log-events.md), oldest first, each as a `NodeEvent`. The caller's permissions filter the list. With an authorizer, [changes](../operations/logs.md#who-changed-what) and refused topics need a login on loopback too, and without one the answer has `changesHidden: true`.",
     answer({ node, query, visitor }): { events: NodeEvent[]; changesHidden?: true } | Response {
       const after = Number(query('after')?.[0] ?? 0)
       if (!Number.isInteger(after))
@@ -289,7 +289,7 @@ async function ask({ node, request, visitor }: Call<never>, job: ConsoleJob): Pr
 
 const CHECK_EVERY_MS = 5_000
 
-/** Ends a live stream when its user's token expires, or the user loses the password or the right. */
+/** Ends a live stream when its user's token expires, or the user loses the password or the permission. */
 export function whileAdmitted(
   response: Response,
   isStillAdmitted: () => Promise<boolean>,

@@ -88,7 +88,7 @@ export type OpenObjectStore = (
 
 /**
  * - `UNAVAILABLE`: a timeout, a broken connection, 429 or 5xx. Another attempt may succeed.
- * - `DENIED`: the credentials are wrong, or lack a right.
+ * - `DENIED`: the credentials are wrong, or lack a permission.
  * - `NO_STORE`: the bucket or the folder does not exist.
  * - `INVALID`: the settings are wrong.
  * - `CLOSED`: the store was closed.

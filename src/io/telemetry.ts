@@ -14,7 +14,7 @@ export interface Telemetry {
 
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>
 
-/** A registry of metrics. Rooms keep plain numbers, which are read only on demand. */
+/** A registry of metrics. Modules keep plain numbers, which are read only on demand. */
 export interface Metrics {
   /**
    * Registers a metric whose samples are collected on demand. Names are Prometheus names. Returns a

@@ -3,7 +3,7 @@ import { DiskHealth } from './disk-health.ts'
 import type { DiskReport, DiskSample } from './disk-health.ts'
 
 const QUICK = { oldestWaitMs: 0, probeWaitMs: 0, probeMs: 2, timeoutMultiplier: 1 }
-const SOUND: DiskReport = { flushMs: 2, longestWaitMs: 5, recentProbeMs: -1, isSick: false }
+const SOUND: DiskReport = { flushMs: 2, longestWaitMs: 5, recentProbeMs: -1, isDegraded: false }
 const SLOW = { probeMs: 300 }
 const HANGING = { oldestWaitMs: 2_500, probeWaitMs: 2_000 }
 const STUCK = { oldestWaitMs: 5_000, probeWaitMs: 4_500 }

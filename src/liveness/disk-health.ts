@@ -55,7 +55,7 @@ export interface DiskReport {
   /** The longest probe of the last few seconds; -1 if they were not all probed. */
   readonly recentProbeMs: number
   /** It hangs or is slow, whatever its peers do. */
-  readonly isSick: boolean
+  readonly isDegraded: boolean
 }
 
 export interface DiskVerdict {
@@ -70,7 +70,7 @@ export class DiskHealth {
   #samples: DiskSample[] = []
   #symptom: DiskVerdict['cause'] | null = null
   #verdict: DiskVerdict | null = null
-  #lastSickMs = -Infinity
+  #lastDegradedMs = -Infinity
   #lastHangMs = -Infinity
   #wellMs = WELL_MS
 
@@ -109,14 +109,14 @@ export class DiskHealth {
     const isWorse = betterCount > 0
     if (this.#verdict === null) {
       if (!isWorse || (symptom === 'slow' && 2 * betterCount <= peers.length)) return
-      const isRelapse = atMs - this.#lastSickMs < FORGIVEN_MS
+      const isRelapse = atMs - this.#lastDegradedMs < FORGIVEN_MS
       this.#wellMs = isRelapse ? Math.min(2 * this.#wellMs, WELL_MS_MAX) : WELL_MS
       this.#lastHangMs = -Infinity
     }
     if (symptom === 'hanging') this.#lastHangMs = atMs
-    if (isWorse || symptom === 'hanging') this.#lastSickMs = atMs
+    if (isWorse || symptom === 'hanging') this.#lastDegradedMs = atMs
     const cause = atMs - this.#lastHangMs < this.#wellMs ? 'hanging' : 'slow'
-    const isWell = atMs - this.#lastSickMs >= this.#wellMs
+    const isWell = atMs - this.#lastDegradedMs >= this.#wellMs
     this.#verdict = isWell ? null : { cause, sinceMs: this.#verdict?.sinceMs ?? atMs }
   }
 
@@ -156,7 +156,7 @@ export class DiskHealth {
       flushMs: now.probeMs === null ? -1 : Math.ceil(flushMs),
       longestWaitMs: Math.min(Math.ceil(longestWaitMs), 2 ** 31 - 1),
       recentProbeMs: Math.min(Math.ceil(this.#recentProbeMs(now)), 2 ** 31 - 1),
-      isSick: this.#symptom !== null,
+      isDegraded: this.#symptom !== null,
     }
   }
 

@@ -3,7 +3,7 @@
  * joins an in-sync set again. That time doubles whenever the broker drops out again soon after.
  * Pure.
  */
-import { asideCauseOf } from '../metadata/index.ts'
+import { diskFaultOf } from '../metadata/index.ts'
 import type { MetadataDelta } from '../metadata/index.ts'
 
 const PROBATION_MS = 5_000
@@ -41,7 +41,7 @@ export class Probation {
         if (is && !was && penalty !== undefined) penalty.hasRejoined = true
         if (!was || is) continue
         // A replica that has left for a hanging or slow disk decides itself when it comes back.
-        const cause = asideCauseOf(partition, id)
+        const cause = diskFaultOf(partition, id)
         if (cause !== 'hanging' && cause !== 'slow')
           this.#begin(id, cluster.broker(id)?.epoch ?? -1, nowMs)
       }

@@ -135,7 +135,7 @@ export class Rules {
     try {
       return this.restoredCopy(migrated, isChecked)
     } catch (error) {
-      throw withStep(error, `Mend that in the migrate of version ${this.version}`)
+      throw withStep(error, `Fix that in the migrate of version ${this.version}`)
     }
   }
 

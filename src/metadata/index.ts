@@ -165,10 +165,10 @@ export type {
 } from './image/credentials.ts'
 export type { FeaturesImage, MetadataDelta, MetadataImage, Provenance } from './image/image.ts'
 export { applyRecords, emptyImage, ImageEditor } from './image/image.ts'
-export type { AsideCause } from './image/partition.ts'
+export type { ReplicaDiskFault } from './image/partition.ts'
 export {
-  asideCauseOf,
-  asideCauseOfDirectory,
+  diskFaultOf,
+  diskFaultOfDirectory,
   blocksCatchingUp,
   replicasAwaitedBy,
   replicasToRemain,

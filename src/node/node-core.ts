@@ -18,7 +18,7 @@ import type { KafkaServer } from '../server/index.ts'
 import type { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
 import type { MetadataFollower } from './cluster/metadata-follower.ts'
 import type { Leadership } from './cluster/metadata-quorum.ts'
-import type { SickDisks } from './cluster/sick-disks.ts'
+import type { DegradedDisks } from './cluster/degraded-disks.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { TopicPolicies } from './config/topic-policies.ts'
 import type { ChangeLog } from './reports/change-log.ts'
@@ -60,7 +60,7 @@ export interface NodeCore {
   readonly leadership: Leadership
   readonly membership: Membership
   readonly detector: FailureDetector
-  readonly sickDisks: SickDisks
+  readonly degradedDisks: DegradedDisks
   readonly watch: BrokerWatch
   readonly server: KafkaServer
   readonly teardown: Teardown

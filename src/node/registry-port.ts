@@ -16,7 +16,7 @@ import { storeSetting } from './store-setting.ts'
 
 export interface RegistryPort {
   readonly url: string
-  /** Loads the room at the first call. Resolves once the broker serves. */
+  /** Loads the module at the first call. Resolves once the broker serves. */
   readonly open: () => Promise<Registry>
 }
 
@@ -54,7 +54,7 @@ async function load(
 ): Promise<Registry> {
   const { io, config, identity, metadata, membership, policies, authorizer } = core
   const { settings } = config
-  const room = await import('../registry/index.ts')
+  const module = await import('../registry/index.ts')
   const node: LeadingNode = {
     io,
     nodeId: identity.nodeId,
@@ -64,7 +64,7 @@ async function load(
   }
   const leader = new AppendAtEndClient(node, (id) => connectTo(core, id, 'registry'))
   stopping.addEventListener('abort', () => leader.close())
-  return new room.Registry({
+  return new module.Registry({
     io,
     stopping,
     cluster: {

@@ -18,7 +18,7 @@ import {
 } from '../partition-leader/index.ts'
 import type { LeadingNode } from '../partition-leader/index.ts'
 import { ReadCache } from '../log/index.ts'
-import { asideCauseOf, endpointOf } from '../metadata/index.ts'
+import { diskFaultOf, endpointOf } from '../metadata/index.ts'
 import { FetchSessionCache, Partitions, ProducerOrderGuard } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
@@ -175,11 +175,11 @@ function releaseClientsOfHangingDisks(
   endpoint: OpenListenerGroup,
 ): void {
   metadata.onChange(({ topics }) => {
-    const hasSteppedAside = topics.partitions.some(
+    const hasReportedDiskFault = topics.partitions.some(
       ({ partition, before = partition }) =>
-        asideCauseOf(partition, nodeId) === 'hanging' && asideCauseOf(before, nodeId) === null,
+        diskFaultOf(partition, nodeId) === 'hanging' && diskFaultOf(before, nodeId) === null,
     )
-    if (hasSteppedAside) endpoint.closeStuckConnections(STUCK_MS)
+    if (hasReportedDiskFault) endpoint.closeStuckConnections(STUCK_MS)
   })
 }
 
@@ -224,7 +224,7 @@ function makeBroker(
     nodeId,
     logs,
     detector: core.detector,
-    sickDiskOf: (logDir) => core.sickDisks.sickDiskOf(logDir),
+    degradedDiskOf: (logDir) => core.degradedDisks.degradedDiskOf(logDir),
     effectiveConfigOf: (topic, partition) =>
       policies.of(metadata.image, metadata.settings, topic, partition),
     image: () => metadata.image,
@@ -308,7 +308,7 @@ function makeBroker(
     controller,
     quorum,
     quorumAdmin: voters,
-    probeDisks: () => core.sickDisks.report(),
+    probeDisks: () => core.degradedDisks.report(),
     quotas: core.quotas,
     authorizer: core.authorizer,
     servedApis: handlers,

@@ -33,7 +33,7 @@ import { ControllerRegistration } from './cluster/controller-registration.ts'
 import { joinCluster, refuseStartAlone } from './cluster/join-driver.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { Leadership, startQuorum } from './cluster/metadata-quorum.ts'
-import { SickDisks } from './cluster/sick-disks.ts'
+import { DegradedDisks } from './cluster/degraded-disks.ts'
 import { recallSecurity } from './cluster/stored-security.ts'
 import { hasClusterMoved } from './cluster/moves.ts'
 import { withOwnName } from './config/addresses.ts'
@@ -312,10 +312,10 @@ async function startCore(
   const detector = startDetector(io, config, teardown)
   const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }
   const quorum = await startQuorum(io, { ...shared, onFailure })
-  const reviewReplicas = (mayLeave: boolean) => membership.partitions?.reviewSickDisks(mayLeave)
-  const sickDisks = new SickDisks({ ...shared, io, quorum, reviewReplicas })
+  const reviewReplicas = (mayLeave: boolean) => membership.partitions?.reviewDegradedDisks(mayLeave)
+  const degradedDisks = new DegradedDisks({ ...shared, io, quorum, reviewReplicas })
   // A leader resigns first, because the last probe may hang.
-  teardown.push(() => sickDisks.close())
+  teardown.push(() => degradedDisks.close())
   teardown.push(() => quorum.close())
   refuseStartAlone(config, identity.nodeId, quorum.voters)
   const controller = new Controller({ ...io, detector }, quorum, metadata, {
@@ -342,7 +342,7 @@ async function startCore(
     quotas: new QuotaManager(metadata),
     authorizer,
     quorum,
-    probeDisks: () => sickDisks.report(),
+    probeDisks: () => degradedDisks.report(),
     servedApis: controllerHandlers,
   }
   const server = new KafkaServer(services)
@@ -352,7 +352,7 @@ async function startCore(
     io,
     buffers,
     watch,
-    sickDisks,
+    degradedDisks,
     policies,
     controller,
     quotas: services.quotas,

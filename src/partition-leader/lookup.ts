@@ -86,7 +86,7 @@ export function findLeaderEvenIfRestoring(
   return found instanceof Promise ? onceOpen(found, image.name, gate) : asLeader(found)
 }
 
-/** Asks the gate again, because the caller may lose its right while the log is recovered. */
+/** Asks the gate again, because the caller may lose its permission while the log is recovered. */
 function onceOpen(
   opening: Promise<Partition>,
   name: string,

@@ -1,6 +1,6 @@
 /** Queues on one simulated node. Its users have the password `secret`, and at first no ACLs. */
-import { ask, grant } from '../../test/harness/rights/requests.ts'
-import { SecuredWorld } from '../../test/harness/rights/secured-world.ts'
+import { ask, grant } from '../../test/harness/permissions/requests.ts'
+import { SecuredWorld } from '../../test/harness/permissions/secured-world.ts'
 import { ClusterClient } from '../client/index.ts'
 import type { ClientIo } from '../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../client/offsets/index.ts'

@@ -1,6 +1,6 @@
 /** Requests that a queue must not repeat, or let wait. */
 import { afterEach, expect, it, vi } from 'vitest'
-import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { ask, grant } from '../../test/harness/permissions/requests.ts'
 import { ShareSession } from '../client/consumer/index.ts'
 import {
   FindCoordinatorRequest,
@@ -22,8 +22,8 @@ it(
     for (const value of ['stays', 'stays', 'ends']) await queue.add(value)
     queue.work(({ value }) => ran.push(value) < 3 && new Promise(() => {}), { concurrency: 3 })
     await world.until(() => ran.length === 3)
-    const creations = ['DESCRIBE TOPIC', 'DESCRIBE GROUP'].map((right) =>
-      grant('alice', right, { resourceName: 'q' }),
+    const creations = ['DESCRIBE TOPIC', 'DESCRIBE GROUP'].map((permission) =>
+      grant('alice', permission, { resourceName: 'q' }),
     )
     await ask(await world.admin(), 'CreateAcls', { creations })
     await world.sleep(1_000)
@@ -59,7 +59,7 @@ it(
 )
 
 it(
-  'opening a queue that is set up asks for no change of settings, which its user may lack the right to',
+  'opening a queue that is set up asks for no change of settings, which its user may lack the permission to',
   inWorld(async (world) => {
     const sent = vi.spyOn(NodeConnection.prototype, 'send')
     const changesWhileOpening = async (): Promise<number> => {

@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import { describe, expect, it, vi } from 'vitest'
-import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { ask, grant } from '../../test/harness/permissions/requests.ts'
 import { alterReassignments, findGroup, listGroups, visibleTopics } from '../client/admin/index.ts'
 import { Membership } from '../client/consumer/index.ts'
 import { KafkaError } from '../client/index.ts'
@@ -173,10 +173,10 @@ describe('cancel', () => {
       expect(answers).toEqual([false, false, true])
 
       // A user without CLUSTER_ACTION may not read the group's state, and can still cancel.
-      const creations = ['TOPIC q', 'TOPIC dlq.q', 'GROUP q'].map((right) => {
-        const resourceName = right.split(' ')[1]
+      const creations = ['TOPIC q', 'TOPIC dlq.q', 'GROUP q'].map((permission) => {
+        const resourceName = permission.split(' ')[1]
         const resourcePatternType = patternTypes.PREFIXED
-        return grant('alice', `ALL ${right}`, { resourceName, resourcePatternType })
+        return grant('alice', `ALL ${permission}`, { resourceName, resourcePatternType })
       })
       await ask(await world.admin(), 'CreateAcls', { creations })
       await world.sleep(1_000)
@@ -501,10 +501,10 @@ it(
   { tags: 'ci' },
   inWorld(async (world) => {
     const admin = await world.open<string>('q')
-    const rights = ['TOPIC q', 'TOPIC q.delayed', 'TOPIC dlq.q', 'GROUP q', 'GROUP q.delayed']
-    const creations = rights.map((right) => {
-      const resourceName = right.split(' ')[1]
-      return grant('alice', `ALL ${right}`, {
+    const permissions = ['TOPIC q', 'TOPIC q.delayed', 'TOPIC dlq.q', 'GROUP q', 'GROUP q.delayed']
+    const creations = permissions.map((permission) => {
+      const resourceName = permission.split(' ')[1]
+      return grant('alice', `ALL ${permission}`, {
         resourceName,
         resourcePatternType: patternTypes.LITERAL,
       })

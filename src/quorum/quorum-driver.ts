@@ -271,9 +271,9 @@ export class Quorum {
    *
    * @param isUnreadable it cannot read its log, so those that are behind count too
    */
-  stepAside(voterIds: readonly number[], isUnreadable: boolean): void {
+  handOverLeadership(voterIds: readonly number[], isUnreadable: boolean): void {
     if (this.#state.role.name === 'leader')
-      this.#replica.feed({ kind: 'stepAside', voterIds, isUnreadable })
+      this.#replica.feed({ kind: 'handOverLeadership', voterIds, isUnreadable })
   }
 
   /** Why {@link upgrade} cannot be called now; null: it can. */

@@ -1,6 +1,6 @@
-/** Which topics a log accepts, and which rights it needs. */
+/** Which topics a log accepts, and which permissions it needs. */
 import { expect, test } from 'vitest'
-import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { ask, grant } from '../../test/harness/permissions/requests.ts'
 import { createTopic, deleteTopics } from '../client/admin/index.ts'
 import { errorName } from '../protocol/index.ts'
 import { AppendAtEndRequest, AppendAtEndResponse } from '../protocol/extensions/index.ts'
@@ -57,7 +57,7 @@ test(
 )
 
 test(
-  'the rights that the error names are enough for an exclusive writer with snapshots',
+  'the permissions that the error names are enough for an exclusive writer with snapshots',
   ci,
   inWorld(async (world) => {
     await ReplicatedLog.open(world.client(), 'log')

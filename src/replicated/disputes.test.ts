@@ -8,7 +8,7 @@ import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 import { Writer } from './partition/writer.ts'
-import { onTopics, programRights, RightsWorld } from './rights-world.fixture.ts'
+import { onTopics, programPermissions, PermissionsWorld } from './permissions-world.fixture.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { Fingerprints } from './storage/fingerprints.ts'
 import { expectRefusal, payUpTo, run, UNNAMED, V1 } from './versions-suite.fixture.ts'
@@ -17,8 +17,8 @@ const EDITED = { ...V1, apply: payUpTo(500) }
 const DIFFERS = { level: 'error', event: 'log.machine.differs' }
 const TEN_SECONDS = 10_000
 
-/** Its programs have the rights that the manual gives them. */
-function placeIn(world: RightsWorld) {
+/** Its programs have the permissions that the manual gives them. */
+function placeIn(world: PermissionsWorld) {
   const events: LogEvent[] = []
   const onEvent = (event: LogEvent) => events.push(event)
   const settings = (options: object) => ({ ...(options as typeof V1), onEvent })
@@ -40,11 +40,11 @@ function placeIn(world: RightsWorld) {
 
 function it(
   title: string,
-  story: (place: ReturnType<typeof placeIn>, world: RightsWorld) => Promise<void>,
+  story: (place: ReturnType<typeof placeIn>, world: PermissionsWorld) => Promise<void>,
 ) {
   test(
     title,
-    RightsWorld.with((world) => story(placeIn(world), world)),
+    PermissionsWorld.with((world) => story(placeIn(world), world)),
   )
 }
 
@@ -213,7 +213,7 @@ it('who may not commit stores nothing about the state, until the right is grante
   const ownersFingerprint = { value: expect.stringContaining('"fingerprint":2') }
   expect(commit.mock.calls).toMatchObject([[[ownersFingerprint]]])
   expect((await place.open(V1, world.client())).state).toEqual({ paid: [] })
-  await world.allowOnly(programRights())
+  await world.allowOnly(programPermissions())
   await promoted.snapshot()
   expect(await log.loadSnapshot()).toMatchObject({ offset: 1 })
 })

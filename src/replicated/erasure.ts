@@ -1,6 +1,6 @@
 /** `erase` of a replicated log and of its state machine. The README says why it loses nothing. */
 import { assert } from '../base/index.ts'
-import { checkTopicRights, eraseTopics, groupOffsets } from '../client/admin/index.ts'
+import { checkTopicPermissions, eraseTopics, groupOffsets } from '../client/admin/index.ts'
 import { KafkaError, nullOnError } from '../client/index.ts'
 import { LogError } from '../log/index.ts'
 import type { EraseOptions } from '../machine/index.ts'
@@ -29,7 +29,7 @@ async function eraseAll(
   options: EraseOptions,
 ): Promise<void> {
   const { records, retention, snapshots, fingerprints } = storage
-  await checkRights(storage)
+  await checkPermissions(storage)
   let snapshot = await takeSnapshot()
   const { offset } = snapshot
   await retention.awaitErasable(offset, options, () => advanceQueues(storage))
@@ -51,9 +51,9 @@ async function eraseAll(
   throw new LogError('BUSY', message)
 }
 
-async function checkRights({ records: { client, topic } }: LogStorage): Promise<void> {
+async function checkPermissions({ records: { client, topic } }: LogStorage): Promise<void> {
   try {
-    await checkTopicRights(
+    await checkTopicPermissions(
       client.patient,
       'delete its records',
       [topic.name, `${topic.name}.meta`],

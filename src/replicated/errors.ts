@@ -34,7 +34,7 @@ const UNCONFIRMED = new Set<number>([
   errorCodes.REQUEST_TIMED_OUT,
 ])
 
-const RIGHTS =
+const PERMISSIONS =
   "A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time. With readOnly it needs only READ and DESCRIBE_CONFIGS on both, and for named readers WRITE on NAME.meta. 'highwater acl create --log NAME --role ROLE' grants them"
 
 const FULL_DISK =
@@ -51,7 +51,7 @@ export function asLogError(cause: unknown, action: string): LogError {
   const failures = (inner instanceof AggregateError ? inner.errors : [cause]) as Error[]
   const reasons = failures.map(({ message }) => message).join('; ')
   const code = codeOf(cause)
-  const advice = code === 'NOT_ALLOWED' && cause instanceof KafkaError ? `. ${RIGHTS}` : ''
+  const advice = code === 'NOT_ALLOWED' && cause instanceof KafkaError ? `. ${PERMISSIONS}` : ''
   const disk = isStorageError(cause) ? `. ${FULL_DISK}` : ''
   const followers = isUnconfirmed(cause) ? `. ${FOLLOWERS}` : ''
   return new LogError(code, `Cannot ${action}: ${reasons}${advice}${disk}${followers}`, cause)

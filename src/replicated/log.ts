@@ -245,8 +245,8 @@ export class ReplicatedLog implements Log {
     data: SnapshotData,
     { truncate }: SaveSnapshotOptions,
   ): Promise<void> {
-    const { records, snapshots, commitRight } = this.#storage
-    await commitRight.check()
+    const { records, snapshots, commitPermission } = this.#storage
+    await commitPermission.check()
     await sync(records)
     this.#checkOffset(offset)
     const reader = this.#reader(offset - 1, { maxBytes: 1 })

@@ -16,7 +16,7 @@ class Plan {
   cents = 5
 }
 
-/** `apply` of version 1 puts what `spoil` returns into the state, and version 2 mends that. */
+/** `apply` of version 1 puts what `spoil` returns into the state, and version 2 fixes that. */
 export function spoiledBy(spoil: (state: Table) => unknown, formats = {}) {
   const initial = (): Table => ({ plan: { cents: 5 }, tenants: Object.create(null) })
   const apply = (state: Table): void => void (state['north'] = spoil(state))
@@ -25,7 +25,7 @@ export function spoiledBy(spoil: (state: Table) => unknown, formats = {}) {
   return { v1, v2: { version: 2, previous: v1, initial, migrate, apply() {} } }
 }
 
-function mends(spoil: (state: Table) => unknown) {
+function fixes(spoil: (state: Table) => unknown) {
   return async (place: VersionsSetup): Promise<void> => {
     const { v1, v2 } = spoiledBy(spoil)
     await run(place, v1, 1)
@@ -49,12 +49,12 @@ function mends(spoil: (state: Table) => unknown) {
 }
 
 export const MISTAKE_STORIES: Stories = {
-  async 'lets a new version mend a NaN'(place) {
-    await mends(() => NaN)(place)
+  async 'lets a new version fix a NaN'(place) {
+    await fixes(() => NaN)(place)
   },
-  'lets a new version mend a shared object': mends((state) => state['plan']),
-  'lets a new version mend a cycle': mends((state) => state),
-  'lets a new version mend classes, functions and built-in objects': mends(() => [
+  'lets a new version fix a shared object': fixes((state) => state['plan']),
+  'lets a new version fix a cycle': fixes((state) => state),
+  'lets a new version fix classes, functions and built-in objects': fixes(() => [
     new Map([[new Date(1), new Set([new Plan()])]]),
     [Buffer.from('a'), Float64Array.of(1), /a/g, 1n, Math.abs, new URL('https://example.com')],
   ]),

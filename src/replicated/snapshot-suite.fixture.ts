@@ -50,7 +50,7 @@ function stores(leftOut: string | null, make: () => unknown, format = {}) {
   }
 }
 
-/** The log is kept, and the next version must mend the state. */
+/** The log is kept, and the next version must fix the state. */
 function refuses(what: string, make: () => unknown, format = {}) {
   return async (place: VersionsSetup): Promise<void> => {
     const previous = holding(make, format)

@@ -150,8 +150,8 @@ export class Snapshotter {
 
   async #store(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
     if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
-    const { snapshots, records, commitRight } = this.#storage
-    await commitRight.check()
+    const { snapshots, records, commitPermission } = this.#storage
+    await commitPermission.check()
     const { builtIn, acceptDifference } = this.#definition
     if (builtIn === null && !acceptDifference)
       await checkClosedInstances(this.#storage, this.#definition)

@@ -1,5 +1,5 @@
 /**
- * Takes the steps of docs/operations/troubleshooting.md on a cluster, with the rights that it names and no others.
+ * Takes the steps of docs/operations/troubleshooting.md on a cluster, with the permissions that it names and no others.
  *
  * @module-tag ci
  */
@@ -18,7 +18,12 @@ import {
   moveToCluster,
   moveToDirectory,
 } from './move/move.ts'
-import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
+import {
+  onTopics,
+  programPermissions,
+  restorePermissions,
+  PermissionsWorld,
+} from './permissions-world.fixture.ts'
 import { openStorage } from './storage/open.ts'
 import {
   expectRefusal,
@@ -30,7 +35,7 @@ import {
 } from './versions-suite.fixture.ts'
 import type { VersionsSetup } from './versions-suite.fixture.ts'
 
-const WITH_ALTER_CONFIGS = [...programRights(), ...onTopics('ALTER_CONFIGS', 'log')]
+const WITH_ALTER_CONFIGS = [...programPermissions(), ...onTopics('ALTER_CONFIGS', 'log')]
 const page = readFileSync(
   new URL('../../docs/operations/troubleshooting.md', import.meta.url),
   'utf8',
@@ -38,7 +43,7 @@ const page = readFileSync(
 
 afterEach(() => void vi.restoreAllMocks())
 
-function placeOf(world: RightsWorld): VersionsSetup {
+function placeOf(world: PermissionsWorld): VersionsSetup {
   const events: LogEvent[] = []
   const settings = (options: object) => ({
     ...(options as typeof V1),
@@ -51,7 +56,7 @@ function placeOf(world: RightsWorld): VersionsSetup {
   }
 }
 
-async function configure(world: RightsWorld, name: string, value: string): Promise<void> {
+async function configure(world: PermissionsWorld, name: string, value: string): Promise<void> {
   await alterConfigs(
     world.client('alice'),
     { kind: 'topic', name: 'log' },
@@ -70,14 +75,14 @@ for (const [title, story] of Object.entries({
 })) {
   if (!citedTitles.some((it) => title.startsWith(it))) continue
   test(
-    `with a program's rights, a machine ${title}`,
-    RightsWorld.with((world) => story(placeOf(world), world)),
+    `with a program's permissions, a machine ${title}`,
+    PermissionsWorld.with((world) => story(placeOf(world), world)),
   )
 }
 
 test(
   'the old rules come back as a new version',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const place = placeOf(world)
     await run(place, V2, 400)
     await expectRefusal(place.open(V1), 'OUTDATED', /deploy them as version 3/)
@@ -88,14 +93,14 @@ test(
 )
 
 test(
-  'a program whose rights were taken away goes on when it has them again',
-  RightsWorld.with(async (world) => {
+  'a program whose permissions were taken away goes on when it has them again',
+  PermissionsWorld.with(async (world) => {
     const list = await world.openList()
     await list.commit('a')
     await world.allowOnly([])
     await expectRefusal(list.commit('refused'), 'NOT_ALLOWED', /READ, WRITE, DELETE/)
     await world.sleep(15_000)
-    await world.allowOnly(programRights())
+    await world.allowOnly(programPermissions())
     await list.close()
     expect(await world.commit('b')).toEqual(['a', 'b'])
   }),
@@ -103,7 +108,7 @@ test(
 
 test(
   'a log opens again when its setting is put back',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     await world.commit('a')
     await world.allowOnly(WITH_ALTER_CONFIGS)
     await configure(world, 'retention.ms', '604800000')
@@ -115,7 +120,7 @@ test(
 
 test(
   'a fenced writer goes on when it opens the log again, and a conflicting one after a sync',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const open = (exclusive: boolean) =>
       ReplicatedLog.open(world.client('alice'), 'log', { exclusive })
     const [old, other] = [await open(true), await open(false)]
@@ -131,7 +136,7 @@ test(
 
 test(
   'a reader whose changes are deleted, or lie beyond the log, goes on with the option after',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const list = await world.openList()
     await (await list.openReader('mail')).close()
     await list.commit('a')
@@ -152,7 +157,7 @@ test(
 
 test(
   'a commit that is too large fits when the option and the topic allow it',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const commit = async (batchBytesMax: number) =>
       (await world.openList({ batchBytesMax })).commit('x'.repeat(5_000))
     await expectRefusal(commit(2_000), 'TOO_LARGE', /batchBytesMax/)
@@ -171,7 +176,7 @@ test.for([
 ])(
   'a log is deleted and restored after another tool has $harm its topic $topic',
   ({ harm, topic, code, text }) =>
-    RightsWorld.with(
+    PermissionsWorld.with(
       async (world) => {
         const running = await world.openList()
         await running.commit('a')
@@ -185,9 +190,9 @@ test.for([
         if (harm === 'deleted' && topic === 'log.meta')
           await deleteTopics(world.client('alice'), [{ name: 'log' }])
         else await world.deleteLog()
-        await world.allowOnly(restoreRights())
+        await world.allowOnly(restorePermissions())
         await world.restoreLog(timeMs)
-        await world.allowOnly(programRights())
+        await world.allowOnly(programPermissions())
         await expectRefusal(running.commit('refused'), 'FAILED', /Open the log again/)
         expect(await world.commit('b')).toEqual(['a', 'b'])
       },
@@ -196,8 +201,8 @@ test.for([
 )
 
 test(
-  "a move back that has begun with only a program's rights is cancelled with those",
-  RightsWorld.with(async (world) => {
+  "a move back that has begun with only a program's permissions is cancelled with those",
+  PermissionsWorld.with(async (world) => {
     await world.commit('a')
     await expect(moveToDirectory(world.moveOptions('/back'))).rejects.toThrow(
       /lacks ALTER_CONFIGS on topic 'log'/,
@@ -217,7 +222,7 @@ test(
 
 test(
   'an interrupted move is cancelled or repeated, in both directions',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const [there, back] = [world.moveOptions('/old'), world.moveOptions('/new')]
     const interrupt = async (move: () => Promise<unknown>): Promise<void> => {
       vi.spyOn(ReplicatedLog.prototype, 'read').mockImplementationOnce(() =>
@@ -245,7 +250,7 @@ test(
 
     await world.allowOnly(WITH_ALTER_CONFIGS)
     await interrupt(() => moveToDirectory(back))
-    await world.allowOnly(programRights())
+    await world.allowOnly(programPermissions())
     await expectRefusal(cancelMoveToDirectory(back), 'NOT_ALLOWED', /lacks ALTER_CONFIGS/)
     await world.allowOnly(WITH_ALTER_CONFIGS)
     await cancelMoveToDirectory(back)
@@ -263,7 +268,7 @@ test(
 
 test(
   'a machine opens again when apply is corrected',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const open = () => world.openList({ apply: () => expect.unreachable('a bug') })
     await expectRefusal((await open()).commit('a'), 'FAILED', /Correct the program/)
     await expectRefusal(open(), 'FAILED', /Correct the program/)
@@ -273,7 +278,7 @@ test(
 
 test(
   'a reader that another program has removed is opened again',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const [list, other] = [await world.openList(), await world.openList()]
     const reader = await list.openReader('mail')
     await list.commit('a')
@@ -290,7 +295,7 @@ test(
 
 test(
   'an instance whose migrate fails at a stored upgrade opens with that of the upgrading program',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const place = placeOf(world)
     const other = await place.open({
       ...V2,

@@ -52,8 +52,8 @@ import { ReplicaDirectories } from './replica-directories.ts'
 import { failedFetch } from './requests/partition-read.ts'
 import type { FetchOutcome } from './requests/partition-read.ts'
 import type { PartitionFetchParams } from './requests/session-partitions.ts'
-import { StepAside } from './step-aside-driver.ts'
-import type { StepAsideEnv } from './step-aside-driver.ts'
+import { DiskHandover } from './disk-handover-driver.ts'
+import type { DiskHandoverEnv } from './disk-handover-driver.ts'
 import { AUTOMATIC_BYTES_PER_SECOND, ReplicationThrottle, throttledRoles } from './throttle.ts'
 import { respondToProbe } from './log-verification/probes.ts'
 import { LogVerification } from './log-verification/verification-driver.ts'
@@ -65,7 +65,7 @@ import { LogVerification } from './log-verification/verification-driver.ts'
  */
 const SYNC_REFRESHES_MAX = 200
 
-export interface PartitionsOptions extends Pick<StepAsideEnv, 'sickDiskOf'> {
+export interface PartitionsOptions extends Pick<DiskHandoverEnv, 'degradedDiskOf'> {
   readonly nodeId: number
   readonly logs: LogManager
   readonly clock: Clock
@@ -103,7 +103,7 @@ export class Partitions {
   readonly #fetchers: Fetchers
   readonly #alterPartitionManager: AlterPartitionManager
   readonly #directories: ReplicaDirectories
-  readonly #stepAside: StepAside
+  readonly #diskHandover: DiskHandover
   readonly #opener: ReplicaOpener
   readonly #repairScheduler: RepairScheduler
   /** The topics whose configuration this broker does not support, e.g. with tiered storage. */
@@ -156,10 +156,11 @@ export class Partitions {
     this.#directories = new ReplicaDirectories(options, this.#unsupportedTopics, () =>
       this.onDirFailure(),
     )
-    this.#stepAside = new StepAside(options, {
+    this.#diskHandover = new DiskHandover(options, {
       getIfOpen: (topicId, index) => this.getIfOpen(topicId, index),
       hasControllerLease: () => this.hasControllerLease,
-      reportAside: (topicId, index, cause) => this.#directories.reportAside(topicId, index, cause),
+      reportDiskFault: (topicId, index, cause) =>
+        this.#directories.reportDiskFault(topicId, index, cause),
       refresh: (topicId, index) => this.#refreshNow(topicId, index),
     })
     this.#opener = new ReplicaOpener(options, {
@@ -167,7 +168,7 @@ export class Partitions {
       logTaskQueue: this.#logTaskQueue,
       isOpen: (topicId, index) => this.getIfOpen(topicId, index) !== undefined,
       addPartition: (log, topicId, image) => this.#addPartition(log, topicId, image),
-      onDiskFull: (topicId, index) => this.#stepAside.onDiskFull(topicId, index),
+      onDiskFull: (topicId, index) => this.#diskHandover.onDiskFull(topicId, index),
     })
     this.#logVerification = new LogVerification(options, {
       getWithCurrentRole: (topicId, index) => this.#getWithCurrentRole(topicId, index),
@@ -401,9 +402,9 @@ export class Partitions {
     else this.#metadataTaskQueue.do(() => this.#fetchers.shutdownIdleFetchers())
   }
 
-  /** See {@link StepAside.review}. */
-  reviewSickDisks(mayLeave: boolean): void {
-    if (this.#periodicCheckTimer !== null && !this.#isClosed) this.#stepAside.review(mayLeave)
+  /** See {@link DiskHandover.review}. */
+  reviewDegradedDisks(mayLeave: boolean): void {
+    if (this.#periodicCheckTimer !== null && !this.#isClosed) this.#diskHandover.review(mayLeave)
   }
 
   /** Fails the requests that wait for a log in a failed log dir. */
@@ -422,7 +423,7 @@ export class Partitions {
     this.#periodicCheckTimer?.cancel()
     this.#alterPartitionManager.close()
     this.#logVerification.close()
-    this.#stepAside.close()
+    this.#diskHandover.close()
     this.#directories.close()
     const closing = Array.from(this.openPartitions(), (partition) => partition.close())
     await Promise.all([this.#fetchers.close(), this.#repairScheduler.close(), ...closing])
@@ -583,8 +584,8 @@ export class Partitions {
     if (partition.replica.hasPeers) partition.logEndAtOpen = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
-    const staysAside = this.#stepAside.staysAside(partition.topic, image)
-    if (!staysAside && !this.#logVerification.isWithdrawn(partition.topicId, image.index)) {
+    const staysOutOfIsr = this.#diskHandover.staysOutOfIsr(partition.topic, image)
+    if (!staysOutOfIsr && !this.#logVerification.isWithdrawn(partition.topicId, image.index)) {
       this.#directories.reportIfChanged(partition.topicId, partition.log.logDir, image)
     }
     if (leader === nodeId) {
@@ -613,7 +614,7 @@ export class Partitions {
   }
 
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
-    this.#stepAside.onDiskFull(topicId, index)
+    this.#diskHandover.onDiskFull(topicId, index)
 
   /** Removes the marker file which records that the replica's log has lost records from its end. */
   #clearLossMarker({ topic, index }: LocalReplica): void {
@@ -656,7 +657,7 @@ export class Partitions {
     if (partition !== undefined) this.#stalePartitions.delete(partition)
     this.#opener.cancel(topic, index)
     this.#logVerification.forgetReplica(topic.id, index)
-    this.#stepAside.onReplicaRemoved(topic.id, index)
+    this.#diskHandover.onReplicaRemoved(topic.id, index)
     void partition?.close()
     return partition
   }

@@ -3,7 +3,7 @@ import type { Uuid } from '../base/index.ts'
 import { ignoreLogError } from '../log/index.ts'
 import type { LogManager, StoredLog } from '../log/index.ts'
 import { directoryIds, LOG_DIRECTORIES_SINCE } from '../metadata/index.ts'
-import type { AsideCause, MetadataImage, PartitionImage } from '../metadata/index.ts'
+import type { ReplicaDiskFault, MetadataImage, PartitionImage } from '../metadata/index.ts'
 import { AssignmentsManager } from './directories-driver.ts'
 import type { AssignmentsManagerEnv } from './directories-driver.ts'
 import type { Partition } from './partition.ts'
@@ -70,7 +70,7 @@ export class ReplicaDirectories {
    * Removes the replica from the ISR, by assigning it to the cause's reserved directory id. Unlike
    * {@link reportMissingRecords}, this does not mark the replica as having lost records.
    */
-  reportAside(topicId: Uuid, index: number, cause: AsideCause): void {
+  reportDiskFault(topicId: Uuid, index: number, cause: ReplicaDiskFault): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     // A degraded disk is reported again and again, so it need not replace a report that matters
     // more.

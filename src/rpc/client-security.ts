@@ -19,7 +19,7 @@ export interface ClientSecurity {
   readonly tls: TlsClientOptions | null
   /** Default: no login. */
   readonly sasl?: ClientSasl | null
-  /** The user whose rights the connection takes instead of its own. */
+  /** The user whose permissions the connection takes instead of its own. */
   readonly actsFor?: ActingUser
 }
 

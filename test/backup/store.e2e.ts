@@ -42,12 +42,12 @@ test('store: a pack of 16 MiB comes back equal', async () => {
   opened.close()
 })
 
-test('store: a wrong key, a wrong secret and a missing right are named', async () => {
+test('store: a wrong key, a wrong secret and a missing permission are named', async () => {
   const { url, s3: right } = s3.store('keys')
   const refusals = [
     [{ accessKeyId: 'unknown' }, /check backup\.s3\.access\.key\.id/],
     [{ secretAccessKey: 'wrong' }, /check backup\.s3\.secret\.access\.key/],
-    [s3.store('keys', 'reader').s3, /the right s3:PutObject/],
+    [s3.store('keys', 'reader').s3, /the permission s3:PutObject/],
   ] as const
   for (const [wrong, message] of refusals) {
     const opened = await openObjectStore({ url, s3: { ...right, ...wrong } })

@@ -17,7 +17,7 @@ import type { Settings } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'
-import { securedSettings } from '../harness/rights/users.ts'
+import { securedSettings } from '../harness/permissions/users.ts'
 
 const home = temporaryFolder('events')
 

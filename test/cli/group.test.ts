@@ -87,7 +87,7 @@ describe.concurrent('group', () => {
     const writer = await prepare('held', 2)
     await writer.send('c:3')
     const allowed = { principal: 'User:alice', host: '*', permissionType: permissionTypes.ALLOW }
-    const right = {
+    const permission = {
       operation: operations.READ,
       resourceName: 'held',
       patternType: patternTypes.LITERAL,
@@ -95,7 +95,7 @@ describe.concurrent('group', () => {
     const types = [resourceTypes.TOPIC, resourceTypes.GROUP]
     await createAcls(
       client,
-      types.map((resourceType) => ({ ...allowed, ...right, resourceType })),
+      types.map((resourceType) => ({ ...allowed, ...permission, resourceType })),
     )
     await joinIdly(client, 'held', 'held')
     const { stdout, stderr } = await teams.admin('group describe held')

@@ -59,7 +59,7 @@ test.for([
 )
 
 test.for(['topic trim plain -o end', 'group reset-offsets g --to end'])(
-  'without --execute and --dry-run, a missing right is only a note: %s',
+  'without --execute and --dry-run, a missing permission is only a note: %s',
   async (line) => {
     const [looked, allowed] = [await alice(line), await admin(line)]
     expect(looked).toMatchObject({ code: 0, stdout: allowed.stdout })
@@ -89,7 +89,7 @@ test.for([
   'user update bob --generate',
   'user delete bob',
   'acl create --allow User:bob --operation read --topic plain',
-])('a missing right fails the dry run as it fails the command: %s', async (line) => {
+])('a missing permission fails the dry run as it fails the command: %s', async (line) => {
   const stdin = line.startsWith('reassign') ? planFor(1) : 'plain,0,1\n'
   const [dry, real] = [await alice(`${line} --dry-run`, stdin), await alice(line, stdin)]
   expect(real.stdout + real.stderr).toMatch(/AUTHORIZATION_FAILED|lacks/)

@@ -6,7 +6,7 @@ import {
   EndTxnRequest,
   EndTxnResponse,
 } from '../../src/protocol/index.ts'
-import { ask } from '../harness/rights/requests.ts'
+import { ask } from '../harness/permissions/requests.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 import { Queue } from '../protocol/queue.fixture.ts'
 

@@ -17,10 +17,10 @@ import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { layoutOf } from '../../src/queue/storage/layout.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { LIST } from '../../src/replicated/log-world.fixture.ts'
-import { restoreRights } from '../../src/replicated/rights-world.fixture.ts'
+import { restorePermissions } from '../../src/replicated/permissions-world.fixture.ts'
 import { patternTypes } from '../../src/security/acls/index.ts'
 import { SimStore } from '../../src/world/index.ts'
-import { ask, grant } from '../harness/rights/requests.ts'
+import { ask, grant } from '../harness/permissions/requests.ts'
 
 // Simulated time would pass while a node imports these.
 await import('../../src/backup/service/archiving.ts')
@@ -185,9 +185,9 @@ test.for([[], ['DESCRIBE GROUP q']])(
   (more) =>
     Scene.with(async (scene) => {
       const { restore } = await scene.loseLog()
-      const creations = [...restoreRights('shop'), ...more].map((right) =>
-        grant('alice', right, {
-          resourceName: right.split(' ')[2],
+      const creations = [...restorePermissions('shop'), ...more].map((permission) =>
+        grant('alice', permission, {
+          resourceName: permission.split(' ')[2],
           resourcePatternType: patternTypes.LITERAL,
         }),
       )

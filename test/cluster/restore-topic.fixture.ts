@@ -120,7 +120,7 @@ export class RestoreScene extends TestWorld {
     return this.#writer.commit({ timeMs, doubts: [], logs, files, gaps: this.gaps }, [])
   }
 
-  /** Flips a bit in the store. A second call mends it. */
+  /** Flips a bit in the store. A second call fixes it. */
   flip({ pack, position }: Extent): void {
     const path = `/backup/${CLUSTER_ID}/packs/${pack}`
     const bytes = this.io.disk.readFile(path)

@@ -11,7 +11,7 @@ import {
 } from '../../src/protocol/index.ts'
 import type { Settings } from '../harness/broker.ts'
 import { produce } from '../harness/client.ts'
-import { ask } from '../harness/rights/requests.ts'
+import { ask } from '../harness/permissions/requests.ts'
 
 const STATE = '__share_group_state'
 

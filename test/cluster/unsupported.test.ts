@@ -9,8 +9,8 @@ import { formatDirectories } from '../../src/quorum/index.ts'
 import { buildBatch, offsetEndOf, wholeBatches } from '../../src/records/index.ts'
 import { singleNodeSettings } from '../harness/broker.ts'
 import type { Settings } from '../harness/broker.ts'
-import { ask, errorsIn, valuesIn } from '../harness/rights/requests.ts'
-import type { Fields } from '../harness/rights/requests.ts'
+import { ask, errorsIn, valuesIn } from '../harness/permissions/requests.ts'
+import type { Fields } from '../harness/permissions/requests.ts'
 
 const FIRST_SEGMENT = '00000000000000000000.log'
 const METADATA_SEGMENT = `/data/__cluster_metadata-0/${FIRST_SEGMENT}`

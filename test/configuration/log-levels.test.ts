@@ -7,8 +7,8 @@ import { configResourceTypes } from '../../src/metadata/index.ts'
 import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
 import * as m from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
-import { ask, grant } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { ask, grant } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 
 const { BROKER, BROKER_LOGGER } = configResourceTypes
 const [SET, DELETE, APPEND] = [0, 1, 2]

@@ -14,7 +14,7 @@ import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ReplicatedLog } from '../../src/replicated/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
-import { ask, grant } from '../harness/rights/requests.ts'
+import { ask, grant } from '../harness/permissions/requests.ts'
 
 type Settings = Record<string, string>
 
@@ -226,8 +226,8 @@ describe('a running program', () => {
     'that may not restore them rejects writes until somebody has',
     inWorld(async (world) => {
       await createOwners(world)
-      const rights = ['READ', 'WRITE', 'DELETE', 'DESCRIBE_CONFIGS'].map((it) => `${it} TOPIC`)
-      const creations = [...rights, 'READ GROUP', 'DESCRIBE_CONFIGS GROUP'].map((it) =>
+      const permissions = ['READ', 'WRITE', 'DELETE', 'DESCRIBE_CONFIGS'].map((it) => `${it} TOPIC`)
+      const creations = [...permissions, 'READ GROUP', 'DESCRIBE_CONFIGS GROUP'].map((it) =>
         grant('alice', it, { resourceName: '*', resourcePatternType: 3 }),
       )
       await ask(await world.admin(), 'CreateAcls', { creations })

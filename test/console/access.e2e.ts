@@ -1,4 +1,4 @@
-/** Users, ACLs, quotas and transactions, and what each page shows to a user with few rights. */
+/** Users, ACLs, quotas and transactions, and what each page shows to a user with few permissions. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -56,7 +56,7 @@ async function withSettings(settings: string, line: string, stdin = ''): Promise
   return `${code} ${stderr}`
 }
 
-test('rights: each tab acts as its own user', async ({ admin, guest }) => {
+test('permissions: each tab acts as its own user', async ({ admin, guest }) => {
   await admin.go('topics')
   await admin.sees('You are User:admin')
   await admin.sees('secret-payroll')
@@ -97,7 +97,7 @@ test('search: a user finds and exports only what he may read', async ({ secured,
   assert.match(answer, /^\{"error":.*TOPIC_AUTHORIZATION_FAILED/)
 })
 
-test('access: a new service gets a user and its rights, and the password shows once', async ({
+test('access: a new service gets a user and its permissions, and the password shows once', async ({
   site,
   admin,
 }) => {
@@ -212,7 +212,7 @@ test(
   },
 )
 
-test('access: a user with few rights is refused with the cause', async ({ admin, guest }) => {
+test('access: a user with few permissions is refused with the cause', async ({ admin, guest }) => {
   await guest.go('users')
   await open(guest, 'Create a user')
   await fill(guest, { Name: 'intruder', 'Reads topics': '*' })
@@ -276,7 +276,7 @@ test('access: open and hanging transactions come first, and are aborted', async 
   })
 })
 
-test('node: a user with few rights gets only his topics and groups', async ({
+test('node: a user with few permissions gets only his topics and groups', async ({
   site,
   admin,
   guest,

@@ -19,7 +19,7 @@ import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/in
 import { startInProcess } from '../harness/in-process-node.ts'
 import { once } from '../harness/once.ts'
 import { freePorts } from '../harness/processes.ts'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const [httpPort = 0] = await freePorts(1)
@@ -56,8 +56,8 @@ const plan = (group: string, kind: string) =>
   call(questions, 'planOffsets', { group, topic: '', to: { kind } })
 
 /** From now on, the console's user has only this right on the resource. */
-async function allowOnly(right: string, resourceName: string): Promise<void> {
-  const creations = [{ ...grant('ANONYMOUS', right), resourceName }]
+async function allowOnly(permission: string, resourceName: string): Promise<void> {
+  const creations = [{ ...grant('ANONYMOUS', permission), resourceName }]
   expect(errorsIn(await ask(await client.any(), 'CreateAcls', { creations }))).toEqual([])
 }
 

@@ -1,5 +1,5 @@
 /**
- * The console's routes for job queues, on a simulated node and with the rights of its users.
+ * The console's routes for job queues, on a simulated node and with the permissions of its users.
  *
  * @module-tag ci
  */
@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import type { Queue } from '../../src/queue/api.ts'
 import { FinalError } from '../../src/queue/index.ts'
 import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
 const HOUR_MS = 3_600_000

@@ -17,7 +17,7 @@ async function confirm(tab: Tab, opener: string, action: string, outcome: string
   await tab.press('Escape')
 }
 
-test('a failed job is found from the overview and run again, by keyboard and by rights', async ({
+test('a failed job is found from the overview and run again, by keyboard and by permissions', async ({
   secured,
   site,
   admin,

@@ -6,7 +6,7 @@ import { once } from '../harness/once.ts'
 import { freePorts } from '../harness/processes.ts'
 import { startRegistry } from '../harness/registry.ts'
 import type { Registry } from '../harness/registry.ts'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const MANY = Array.from({ length: 10_000 }, (_, index) => `many-${index}-value`)

@@ -1,5 +1,5 @@
 /**
- * One node with an authorizer, SCRAM users and a schema registry, for the checks of rights.
+ * One node with an authorizer, SCRAM users and a schema registry, for the checks of permissions.
  *
  * Its plaintext listener admits `User:ANONYMOUS` as a super user, so `site.kafka`, `site.cli` and
  * the other methods of {@link Site} may do everything. Only the tabs are logged in.
@@ -27,10 +27,10 @@ import { Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'
 
 /** An operation, a type of resource and its name, as in `READ TOPIC orders`. */
-type Right = `${Operation} ${ResourceType} ${string}`
+type Permission = `${Operation} ${ResourceType} ${string}`
 
-const CONSOLE_RIGHT: Right = 'DESCRIBE CLUSTER kafka-cluster'
-const GUEST_RIGHTS: readonly Right[] = [
+const CONSOLE_PERMISSION: Permission = 'DESCRIBE CLUSTER kafka-cluster'
+const GUEST_PERMISSIONS: readonly Permission[] = [
   'READ TOPIC orders',
   'DESCRIBE_CONFIGS TOPIC orders',
   'DESCRIBE GROUP billing',
@@ -72,14 +72,14 @@ export class Secured {
     await site.commit('secret-audit', 'secret-payroll', 1)
     const secured = new Secured(site, saslPort, registryPort, browser)
     await secured.addUser('admin', [])
-    await secured.addUser('guest', GUEST_RIGHTS)
+    await secured.addUser('guest', GUEST_PERMISSIONS)
     return secured
   }
 
-  /** Creates a user who has these rights and may describe the cluster, and opens a tab with that login. */
-  async addUser(name: string, rights: readonly Right[]): Promise<Tab> {
+  /** Creates a user who has these permissions and may describe the cluster, and opens a tab with that login. */
+  async addUser(name: string, permissions: readonly Permission[]): Promise<Tab> {
     const password = `password of ${name}`
-    const acls = [CONSOLE_RIGHT, ...rights].map((right) => aclOf(name, right))
+    const acls = [CONSOLE_PERMISSION, ...permissions].map((permission) => aclOf(name, permission))
     await withClient(this.site.cluster.node(1).port, async (client) => {
       await createAcls(client, acls)
       for (const mechanism of SCRAM_MECHANISMS)
@@ -105,8 +105,8 @@ export class Secured {
   }
 }
 
-function aclOf(user: string, right: Right): Acl {
-  const [operation, type, resourceName] = right.split(' ') as [Operation, ResourceType, string]
+function aclOf(user: string, permission: Permission): Acl {
+  const [operation, type, resourceName] = permission.split(' ') as [Operation, ResourceType, string]
   return {
     principal: `User:${user}`,
     host: '*',

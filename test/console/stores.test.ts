@@ -1,4 +1,4 @@
-/** The console's route for stores, on a simulated node and with the rights of its users. */
+/** The console's route for stores, on a simulated node and with the permissions of its users. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { troublesOf } from '../../console/state/stores.ts'
 import { createTopic, deleteRecords, deleteTopics } from '../../src/client/admin/index.ts'
@@ -7,7 +7,7 @@ import type { LogRecord } from '../../src/machine/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
 import { Reader } from '../../src/replicated/partition/reader.ts'
 import type { Batch } from '../../src/replicated/partition/reader.ts'
-import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import { onTopics, PermissionsWorld } from '../../src/replicated/permissions-world.fixture.ts'
 import { Snapshots } from '../../src/replicated/storage/snapshots.ts'
 import type { Outbox } from '../../src/store/index.ts'
 import { StoreState } from '../../src/store/state.ts'
@@ -18,7 +18,7 @@ const MIB = 1024 * 1024
 
 afterEach(() => void vi.restoreAllMocks())
 
-async function openShop(world: RightsWorld) {
+async function openShop(world: PermissionsWorld) {
   const shop = await openReplicatedStore(world.client(), 'shop', {
     tables: ['users', 'orders'],
     snapshotBytes: Infinity,
@@ -32,7 +32,7 @@ async function openShop(world: RightsWorld) {
 
 test(
   'a search finds the keys that contain its text, the exact one first, and cuts what is long',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     await openShop(world)
     const { read } = backEndOf(world, DEFAULTS)
     const find = async (query: object) => {
@@ -57,7 +57,7 @@ test(
 
 test(
   'a user sees rows only with READ on both topics, also just after another has seen them',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     await (await openShop(world)).snapshot()
     const alice = backEndOf(world, DEFAULTS, 'alice')
     for (const readable of [[], ['shop'], ['shop.meta']]) {
@@ -73,7 +73,7 @@ test(
 
 test(
   'calls load one store at a time, those beyond 16 are refused, and one that was given up loads nothing',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     await openShop(world)
     const steps: string[] = []
     const load = vi.spyOn(Snapshots.prototype, 'load').mockImplementation(async () => {
@@ -107,7 +107,7 @@ test(
 test(
   'a store above 32 MiB is refused: at that size during a replay, and at once if its snapshot shows it',
   { tags: 'ci' },
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const shop = await openShop(world)
     for (let index = 0; index < 80; index++)
       await shop.transact((tx) => tx.set('orders', `${index}`, 'x'.repeat(MIB / 2)))
@@ -127,7 +127,7 @@ test(
 
 test(
   'a key is found as it is shown, with its quotes',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const shop = await openShop(world)
     await shop.transact((tx) => tx.set('users', 'ada "the first" l', 1))
     const { read } = backEndOf(world, DEFAULTS)
@@ -142,7 +142,7 @@ test(
 
 test(
   'the last transactions are shown behind any number of leases, and all records from an offset',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const shop = await openShop(world)
     const { log } = shop
     const [{ headers }] = (await log.read(log.end - 1)) as [LogRecord]
@@ -162,7 +162,7 @@ test(
 
 test(
   'the lists say which log is a store, how full it is, and that its messages are overdue',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     await world.commit('a', 'log')
     const shop = await openReplicatedStore<{ users: string; mails: Outbox<string> }>(
       world.client(),
@@ -200,7 +200,7 @@ test(
 
 test(
   'an inbox has an error for each partition that is stuck, with its record and the whole command',
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const client = world.client()
     await createTopic(client, { name: 'usage', partitions: 3 })
     const options = { acks: -1, codec: 'gzip', compressionLevel: null, idempotence: 'off' } as const
@@ -248,7 +248,7 @@ test(
 
 test(
   "an outbox's messages have their key and headers, also timed ones",
-  RightsWorld.with(async (world) => {
+  PermissionsWorld.with(async (world) => {
     const shop = await openReplicatedStore<{ mails: Outbox<string> }>(world.client(), 'shop', {
       tables: [],
       outboxes: { mails: {} },

@@ -300,7 +300,7 @@ test(
   },
 )
 
-test('topics: a user with few rights is refused, and sees no other names', async ({
+test('topics: a user with few permissions is refused, and sees no other names', async ({
   site,
   guest,
 }) => {
@@ -315,7 +315,7 @@ test('topics: a user with few rights is refused, and sees no other names', async
   await guest.type('New total, more than 3', '4\n')
   await guest.sees(/Cannot add partitions.*TOPIC_AUTHORIZATION_FAILED/)
   for (const [opener, action, refusal] of [
-    ['Purge…', 'Delete the records', /Cannot purge.*needs the right DELETE/],
+    ['Purge…', 'Delete the records', /Cannot purge.*needs the permission DELETE/],
     ['Delete…', 'Delete the topic', /Cannot delete.*TOPIC_AUTHORIZATION_FAILED/],
   ] as const) {
     await guest.use(opener)

@@ -12,8 +12,8 @@ const page = readFileSync(join(projectRoot, 'ARCHITECTURE.md'), 'utf8')
 test('the picture of the groups has each room once', () => {
   const picture = page.split('```')[1] ?? ''
   const drawn = picture.match(/(?<=│ |· |  )[a-z-]+(?= ·| +│)/g) ?? []
-  const rooms = readdirSync(src).filter((name) => !name.includes('.'))
-  expect(drawn.toSorted()).toEqual(rooms.toSorted())
+  const modules = readdirSync(src).filter((name) => !name.includes('.'))
+  expect(drawn.toSorted()).toEqual(modules.toSorted())
 })
 
 test.for(ENTRY_POINTS)('the table of entry points has $name', ({ name, source }) => {

@@ -48,7 +48,7 @@ export const QUESTIONS: ReadonlyArray<{ readonly answers: RegExp; readonly typed
       'worker acl',
       'worker permissions',
       'queue ACLs',
-      'which rights does a worker need',
+      'which permissions does a worker need',
       'job queue permissions',
       'worker not authorized',
       'worker access denied',

@@ -15,7 +15,7 @@ import { installFromCondaForge, required } from './install.ts'
 import { Child, freePorts, onEnd, temporaryFolder } from './processes.ts'
 import { eventually } from './eventually.ts'
 
-/** `writer` has the rights that archiving needs, and `reader` those of a restore. */
+/** `writer` has the permissions that archiving needs, and `reader` those of a restore. */
 export type KeyName = 'writer' | 'reader' | 'admin'
 
 const ACTIONS: Record<KeyName, string[]> = {

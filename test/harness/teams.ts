@@ -15,7 +15,7 @@ export type Commands = (line: string | readonly string[], stdin?: string) => Pro
 export interface Teams {
   /** A super user. */
   readonly admin: Commands
-  /** A user without rights. */
+  /** A user without permissions. */
   readonly alice: Commands
   stop(): Promise<void>
 }

@@ -10,9 +10,9 @@ import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixtu
 import type { Settings } from '../../src/node/test-world.fixture.ts'
 import * as m from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
-import { ask, errorsIn } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
-import { logIn } from '../harness/rights/users.ts'
+import { ask, errorsIn } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
+import { logIn } from '../harness/permissions/users.ts'
 
 const HTTP = { 'http.listener': '127.0.0.1:9644' }
 const [TOPIC, BROKER, GROUP] = [2, 4, 32]

@@ -10,10 +10,12 @@ import { projectRoot, run } from '../harness/processes.ts'
 /** They use the parts of Node that differ between its versions. */
 const NEAR_NODE = ['src/io/', 'src/records/compression/']
 /** Their simulated faults judge our own logic, not Node's. The clients' tests run their code. */
-const SIMULATED_ROOMS = ['log', 'machine', 'store', 'embedded', 'node', 'quorum', 'replication']
-const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
-  .filter((room) => room !== 'README.md' && room !== 'io' && !SIMULATED_ROOMS.includes(room))
-  .map((room) => `src/${room}/`)
+const SIMULATED_MODULES = ['log', 'machine', 'store', 'embedded', 'node', 'quorum', 'replication']
+const OTHER_MODULES = readdirSync(join(projectRoot, 'src'))
+  .filter(
+    (module) => module !== 'README.md' && module !== 'io' && !SIMULATED_MODULES.includes(module),
+  )
+  .map((module) => `src/${module}/`)
 
 /** The test's own timeout comes first. */
 const RUN_TIMEOUT_MS = 3_600_000
@@ -24,7 +26,7 @@ describe(`the sources on Node ${NODES.oldest}`, () => {
     pass(depth, [`test/clients/${file}.e2e.ts`], flags)
 
   test('the unit tests of io and compression', { tags: 'long' }, () => unitsPass(NEAR_NODE))
-  test('the unit tests of other rooms', { tags: 'long' }, () => unitsPass(OTHER_ROOMS))
+  test('the unit tests of other modules', { tags: 'long' }, () => unitsPass(OTHER_MODULES))
   test('kcat', () => clientsPass('kcat'))
   test('kafkajs', { tags: 'long' }, () => clientsPass('kafkajs/kafkajs'))
   test('@platformatic/kafka', { tags: 'long' }, () => clientsPass('platformatic/platformatic'))

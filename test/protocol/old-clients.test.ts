@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 
 import { ZERO_UUID } from '../../src/base/index.ts'
 import * as m from '../../src/protocol/index.ts'
-import { ask } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { ask } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { RawClient } from '../harness/sasl/raw-client.ts'
 
 /** Sends a request that is only a header. Null: the node has closed the connection. */

@@ -8,12 +8,12 @@ import {
   RestoreAppendResponse,
 } from '../../src/protocol/extensions/index.ts'
 import type { NodeConnection, RpcError } from '../../src/rpc/index.ts'
-import { ask, errorsIn, grant, valuesIn } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { ask, errorsIn, grant, valuesIn } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 
 const REFUSED = 'CLUSTER_AUTHORIZATION_FAILED'
 
-/** A request of each API, and its answer without a right and with the one that it needs. */
+/** A request of each API, and its answer without a permission and with the one that it needs. */
 const CASES = {
   HttpCall: {
     request: { method: 'GET', path: '/api/node' },
@@ -86,7 +86,7 @@ test('ApiVersions lists them to our own software, and to no other', () => {
   })
 })
 
-test.each([...highwaterApis.values()])('$name needs its right', ({ name, key }) => {
+test.each([...highwaterApis.values()])('$name needs its permission', ({ name, key }) => {
   const { request, needs, answers } = CASES[name as keyof typeof CASES]
   const world = new SecuredWorld()
   return world.run(async () => {

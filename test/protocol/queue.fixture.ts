@@ -29,7 +29,7 @@ import type { RecordDraft, RecordView } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import type { Decoded, Draft } from '../../src/wire/index.ts'
 import type { Settings } from '../harness/broker.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 
 export const GROUP = 'workers'

@@ -8,7 +8,7 @@ import { nodeReport } from '../../src/http/reporting.ts'
 import * as m from '../../src/protocol/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { RawClient } from '../harness/sasl/raw-client.ts'
 
 interface Stage {
@@ -157,7 +157,9 @@ test('a refusal is reported only to those who may describe its topic', () => {
     saturation: () => [],
     refusedWrites: () => [{ topic: 'open' }, { topic: 'secret' }],
   }
-  const visitor = { access: { isAuthorizedUnaudited: (...right: string[]) => right[2] === 'open' } }
+  const visitor = {
+    access: { isAuthorizedUnaudited: (...permission: string[]) => permission[2] === 'open' },
+  }
   expect(nodeReport(node as never, visitor as never).refusedWrites).toEqual([{ topic: 'open' }])
 })
 

@@ -13,7 +13,7 @@ import {
   WriteShareGroupStateRequest,
   WriteShareGroupStateResponse,
 } from '../../src/protocol/index.ts'
-import { ask } from '../harness/rights/requests.ts'
+import { ask } from '../harness/permissions/requests.ts'
 import { ACCEPT, GAP, GROUP, Queue, REJECT, RELEASE, RENEW } from './queue.fixture.ts'
 
 const EXACT = { shareAcquireMode: 1 }

@@ -1,4 +1,4 @@
-/** What a broker does around the coordinator of a streams group: gate, rights, internal topics, backup. */
+/** What a broker does around the coordinator of a streams group: gate, permissions, internal topics, backup. */
 import { expect, test } from 'vitest'
 import { ArchiveReader } from '../../src/archive/index.ts'
 import { restoreNode } from '../../src/backup/restore/index.ts'
@@ -19,7 +19,7 @@ import { sourceOf } from '../../src/node/test-world.fixture.ts'
 import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { SimStore } from '../../src/world/index.ts'
 import type { Settings } from '../harness/broker.ts'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { countingTopology, promptStreams, streamsJoin, StreamThread } from '../harness/streams.ts'
 
 // Simulated time would pass while a node imports these.

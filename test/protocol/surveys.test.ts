@@ -5,7 +5,7 @@ import { errorCodes, ProduceRequest } from '../../src/protocol/index.ts'
 import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
 import type { Codec } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
-import { ask, errorsIn, grant, requestOf, valuesIn } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant, requestOf, valuesIn } from '../harness/permissions/requests.ts'
 import { Scene, throttleOf } from '../quotas/scene.fixture.ts'
 
 /** Ends a job. A thread that dies has no result. */

@@ -140,15 +140,15 @@ describe.concurrent('shared state', () => {
     const scene = sceneOf(context)
     const [queue, other] = [await scene.open(), await scene.open()]
     const ran: string[] = []
-    let isMended = false
+    let isFixed = false
     const handle = ({ value }: Job<string>): void => {
-      if (!isMended) throw new FinalError('No mail', { cause: new Error('mailbox is full') })
+      if (!isFixed) throw new FinalError('No mail', { cause: new Error('mailbox is full') })
       ran.push(value)
     }
     queue.work(handle, { concurrency: 5 })
     await addAll(queue, numbered(20))
     expect((await whenLetters(queue, 20))[0]?.error).toContain('mailbox is full')
-    isMended = true
+    isFixed = true
     const counts = await Promise.all([queue.retryDeadLetters(), other.retryDeadLetters()])
     await scene.whenUnfinished(0)
     expect([counts.toSorted((a, b) => a - b), ran.toSorted()]).toEqual([[0, 20], numbered(20)])

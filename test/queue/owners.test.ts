@@ -17,7 +17,7 @@ import {
 import { Producer } from '../../src/client/producer/index.ts'
 import { inWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ReplicatedLog } from '../../src/replicated/index.ts'
-import { ask, grant } from '../harness/rights/requests.ts'
+import { ask, grant } from '../harness/permissions/requests.ts'
 
 const LITERAL = 3
 
@@ -70,9 +70,9 @@ test(
   inWorld(async (world) => {
     await ReplicatedLog.open(world.client(), 'log')
     const alice = world.client('alice')
-    const afterGrant = async (right: string, resourceName: string) => {
+    const afterGrant = async (permission: string, resourceName: string) => {
       const creations = [
-        grant('alice', `${right} TOPIC`, { resourceName, resourcePatternType: LITERAL }),
+        grant('alice', `${permission} TOPIC`, { resourceName, resourcePatternType: LITERAL }),
       ]
       await ask(await world.admin(), 'CreateAcls', { creations })
       await world.sleep(1_000)

@@ -100,7 +100,7 @@ it(
 )
 
 it(
-  'a dry run without the right to create still says what to declare',
+  'a dry run without the permission to create still says what to declare',
   inWorld(async (world) => {
     const { topics } = await declareQueue(world.client('alice'), layoutOf('q'), {})
     expect(topics.map(({ status }) => status)).toEqual(topics.map(() => 'unchecked'))

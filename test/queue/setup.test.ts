@@ -1,5 +1,5 @@
 /**
- * Opening a queue: TLS and logins, rights, settings that could lose jobs, and bad input.
+ * Opening a queue: TLS and logins, permissions, settings that could lose jobs, and bad input.
  *
  * @module-tag ci
  */
@@ -18,7 +18,7 @@ import { byDepth, sample } from '../harness/depth.ts'
 import { eventually } from '../harness/eventually.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import type { InProcessNode } from '../harness/in-process-node.ts'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { issue, makeCa, storeFiles } from '../harness/tls/pki.ts'
 
 const KEPT = { 'retention.ms': '-1' }
@@ -38,7 +38,7 @@ it.each([0, 1, 2, 4, 8, 30])('opens a queue whose node is killed %i ms later and
 )
 
 // Clusters have stored such ACLs, which must keep working. test/security/roles.test.ts has today's roles.
-describe('the fewest rights for each use', () => {
+describe('the fewest permissions for each use', () => {
   /** `OPERATION TYPE name`, where Q stands for the queue's name. */
   const on = (operations: string, type: string, names: string): string[] =>
     operations.split(' ').flatMap((one) => names.split(' ').map((it) => `${one} ${type} ${it}`))
@@ -49,19 +49,19 @@ describe('the fewest rights for each use', () => {
   ]
 
   interface Row {
-    readonly rights: readonly string[]
+    readonly permissions: readonly string[]
     /** Rejects with the first error. */
     readonly use: (queue: JobQueue<string>, world: QueueWorld) => Promise<unknown>
   }
 
   const ROWS: Record<string, Row> = {
-    everybody: { rights: EVERYBODY, use: () => Promise.resolve() },
+    everybody: { permissions: EVERYBODY, use: () => Promise.resolve() },
     'who adds': {
-      rights: on('WRITE', 'TOPIC', 'Q Q.delayed'),
+      permissions: on('WRITE', 'TOPIC', 'Q Q.delayed'),
       use: (queue) => Promise.all([queue.add('now'), queue.add('later', { delayMs: 1_000 })]),
     },
     'who works': {
-      rights: [
+      permissions: [
         ...on('WRITE', 'TOPIC', 'Q Q.delayed dlq.Q'),
         ...on('READ DELETE', 'TOPIC', 'Q Q.delayed'),
         ...on('READ', 'GROUP', 'Q Q.delayed'),
@@ -80,7 +80,7 @@ describe('the fewest rights for each use', () => {
       },
     },
     'who handles dead letters': {
-      rights: [...on('READ WRITE DELETE', 'TOPIC', 'dlq.Q'), 'WRITE TOPIC Q'],
+      permissions: [...on('READ WRITE DELETE', 'TOPIC', 'dlq.Q'), 'WRITE TOPIC Q'],
       async use(queue, world) {
         for (const json of ['1', '2']) await world.produce(`dlq.${queue.name}`, json)
         const [, second] = await lettersOf(queue)
@@ -89,16 +89,16 @@ describe('the fewest rights for each use', () => {
       },
     },
     'who opens it first': {
-      rights: [...on('CREATE', 'TOPIC', 'Q Q.delayed dlq.Q'), 'ALTER_CONFIGS GROUP Q'],
+      permissions: [...on('CREATE', 'TOPIC', 'Q Q.delayed dlq.Q'), 'ALTER_CONFIGS GROUP Q'],
       use: () => Promise.resolve(),
     },
   }
 
   /** Makes a queue of this name, and uses it as the user of that name. */
   async function failureWith(world: QueueWorld, name: string, who: string, lacking?: string) {
-    const { rights, use } = ROWS[who] as Row
+    const { permissions, use } = ROWS[who] as Row
     const topic = `${name}-source`
-    const creations = [...new Set([...EVERYBODY, ...rights])]
+    const creations = [...new Set([...EVERYBODY, ...permissions])]
       .filter((right) => right !== lacking)
       .map((right) => {
         const resourceName = right.split(' ')[2]?.replace('Q', name)
@@ -122,11 +122,11 @@ describe('the fewest rights for each use', () => {
     return failureOf(using())
   }
 
-  for (const [who, { rights }] of Object.entries(ROWS)) {
-    const lacks = sample(rights, 1, rights.length)
+  for (const [who, { permissions }] of Object.entries(ROWS)) {
+    const lacks = sample(permissions, 1, permissions.length)
     const users = lacks.map((_, index) => `user${index}`)
     it(
-      `is exactly enough for ${who}, and a missing right is named`,
+      `is exactly enough for ${who}, and a missing permission is named`,
       { tags: who === 'who works' ? ['ci'] : [] },
       inWorld(
         async (world) => {
@@ -151,10 +151,10 @@ it(
   'lets a program that may read but not write count, and refuses it a worker',
   inWorld(async (world) => {
     await (await world.open('q')).add(1)
-    const rights = ['q', 'dlq.q']
+    const permissions = ['q', 'dlq.q']
       .flatMap((name) => [`READ TOPIC ${name}`, `DESCRIBE_CONFIGS TOPIC ${name}`])
       .concat('READ GROUP q', 'DESCRIBE_CONFIGS GROUP q')
-    const creations = rights.map((right) =>
+    const creations = permissions.map((right) =>
       grant('alice', right, {
         resourceName: right.split(' ')[2],
         resourcePatternType: patternTypes.PREFIXED,

@@ -11,7 +11,7 @@ import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ReplicatedLog } from '../../src/replicated/log.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
-import { ask, grant } from '../harness/rights/requests.ts'
+import { ask, grant } from '../harness/permissions/requests.ts'
 
 function processWarnings(): string[] {
   const warnings: string[] = []
@@ -43,8 +43,11 @@ it(
     await world.open('q', { topic: 'shop' })
     expect(warnings).toEqual([])
     const creations = ['DESCRIBE TOPIC', 'DESCRIBE_CONFIGS TOPIC', 'DESCRIBE_CONFIGS GROUP'].map(
-      (right) =>
-        grant('alice', right, { resourceName: '*', resourcePatternType: patternTypes.LITERAL }),
+      (permission) =>
+        grant('alice', permission, {
+          resourceName: '*',
+          resourcePatternType: patternTypes.LITERAL,
+        }),
     )
     await ask(await world.admin(), 'CreateAcls', { creations })
     await world.sleep(100)
@@ -74,8 +77,8 @@ it.each([
       'DESCRIBE TOPIC',
       'DESCRIBE_CONFIGS TOPIC',
       'ALTER_CONFIGS GROUP',
-    ].map((right) =>
-      grant('alice', right, { resourceName: '*', resourcePatternType: patternTypes.LITERAL }),
+    ].map((permission) =>
+      grant('alice', permission, { resourceName: '*', resourcePatternType: patternTypes.LITERAL }),
     )
     await ask(await world.admin(), 'CreateAcls', { creations })
     await world.sleep(100)

@@ -5,7 +5,7 @@ import { record } from '../../src/console/messages/calls.ts'
 import { ProduceRequest } from '../../src/protocol/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { saslOf } from '../../sim/security/users.ts'
-import { ask, errorsIn, valuesIn } from '../harness/rights/requests.ts'
+import { ask, errorsIn, valuesIn } from '../harness/permissions/requests.ts'
 import { batchOf, fetch, inScene, produce } from './scene.fixture.ts'
 import type { Scene } from './scene.fixture.ts'
 

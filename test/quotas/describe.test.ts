@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { valuesInResponseOrder } from '../../src/security/quotas/index.ts'
-import { ask, valuesIn } from '../harness/rights/requests.ts'
+import { ask, valuesIn } from '../harness/permissions/requests.ts'
 import { inScene } from './scene.fixture.ts'
 
 const PRODUCER = 'producer_byte_rate'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { errorCodes } from '../../src/protocol/index.ts'
-import { ask, errorsIn } from '../harness/rights/requests.ts'
+import { ask, errorsIn } from '../harness/permissions/requests.ts'
 import { inScene, throttleOf } from './scene.fixture.ts'
 
 const QUOTA = 'controller_mutation_rate'

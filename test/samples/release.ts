@@ -42,10 +42,13 @@ export interface Story {
   ask(scene: Scene): Promise<object>
 }
 
-export function load<Room extends keyof Modules>(scene: Scene, room: Room): Promise<Modules[Room]> {
-  // Up to 0.6, the embedded log lay in the room `log`.
-  const isInLog = room === 'embedded' && !existsSync(join(scene.sources, room))
-  return import(pathToFileURL(join(scene.sources, isInLog ? 'log' : '', room, 'index.ts')).href)
+export function load<Module extends keyof Modules>(
+  scene: Scene,
+  module: Module,
+): Promise<Modules[Module]> {
+  // Up to 0.6, the embedded log lay in the module `log`.
+  const isInLog = module === 'embedded' && !existsSync(join(scene.sources, module))
+  return import(pathToFileURL(join(scene.sources, isInLog ? 'log' : '', module, 'index.ts')).href)
 }
 
 /** Stores an event, in the releases of formats 8 and 9. Later ones have no `tx.emit`. */

@@ -9,10 +9,17 @@ import { defineHandler } from '../../src/server/handler.ts'
 import type { RequestContext } from '../../src/server/handler.ts'
 import { controllerHandlers, handlers } from '../../src/server/index.ts'
 import type { Broker } from '../../src/server/index.ts'
-import { apiNamed, ask, errorsIn, grant, requestOf, valuesIn } from '../harness/rights/requests.ts'
-import type { Fields } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
-import { cases } from '../harness/rights/table.ts'
+import {
+  apiNamed,
+  ask,
+  errorsIn,
+  grant,
+  requestOf,
+  valuesIn,
+} from '../harness/permissions/requests.ts'
+import type { Fields } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
+import { cases } from '../harness/permissions/table.ts'
 
 const ANY_ACL = {
   resourceTypeFilter: 1,
@@ -29,8 +36,8 @@ const BY_NAME = 12
 
 const errors = async (...request: Parameters<typeof ask>) => errorsIn(await ask(...request))
 
-describe('the table of rights', () => {
-  test('a handler without rights neither compiles nor serves', () => {
+describe('the table of permissions', () => {
+  test('a handler without permissions neither compiles nor serves', () => {
     // @ts-expect-error: `authorize` is required.
     const handler = defineHandler(apiNamed('ShareFetch'), { handle: () => null })
     const broker = { authorizer: { pendingAclLoadFor: () => null, accessOf: () => ({}) } }
@@ -46,7 +53,7 @@ describe('the table of rights', () => {
     expect(served.filter((name) => !cases.some(({ api }) => api === name))).toEqual([])
   })
 
-  test('each API is allowed with its rights, and refused without any one of them', async () => {
+  test('each API is allowed with its permissions, and refused without any one of them', async () => {
     const { problems, outcomes } = await new SecuredWorld().trial()
     expect(problems).toEqual([])
     expect(outcomes.size).toBeGreaterThan(1_000)
@@ -78,7 +85,7 @@ describe('two brokers, of which the first is the controller', () => {
     }),
   )
 
-  scenario('a revoked right ends a waiting fetch and a fetch session', async () => {
+  scenario('a revoked permission ends a waiting fetch and a fetch session', async () => {
     await setAcls(grant('alice', 'READ TOPIC'))
     const [sessionId] = valuesIn(
       await ask(alice, 'Fetch', { sessionEpoch: 0 }, BY_NAME),
@@ -141,7 +148,7 @@ describe('two brokers, of which the first is the controller', () => {
     expect(await errors(admin, 'Produce', batch(1), BY_NAME)).toEqual([])
   })
 
-  scenario('an Envelope or a replica id gives a user no rights', async () => {
+  scenario('an Envelope or a replica id gives a user no permissions', async () => {
     await setAcls(grant('alice', 'READ TOPIC'))
     const inner = requestOf('CreateTopics', { ...FOR_REAL, name: 'forged' })
     const frame = encodeRequest(
@@ -157,7 +164,7 @@ describe('two brokers, of which the first is the controller', () => {
     })
     const atController = await world.user('alice', 1, 'CONTROLLERUSERS')
     expect(await errors(atController, 'Envelope', envelopeOf('User:ANONYMOUS'))).toEqual([31])
-    // A broker's Envelope is opened, but the request inside has only the rights of its client.
+    // A broker's Envelope is opened, but the request inside has only the permissions of its client.
     expect(
       await errors(await world.admin(1, 'CONTROLLER'), 'Envelope', envelopeOf('User:alice')),
     ).toEqual([])

@@ -19,7 +19,7 @@ import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { longTimeouts } from '../harness/long-timeouts.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 import { app, ca, server, stranger } from './tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
@@ -146,7 +146,7 @@ test('health is open, and the other routes need a user who may describe the clus
   for (const path of ['/metrics', '/api/node', '/console/node/sizes']) {
     expect(await call({}, path)).toMatch(/^401.*"clusterId":"MkU3OEVBNTcwNTJENDM2Qk"/)
     expect(await call({ auth: 'reader:wrong' }, path)).toMatch(/^401/)
-    expect(await call({ auth: 'nobody:a:b' }, path)).toMatch(/^403.*no right to DESCRIBE/)
+    expect(await call({ auth: 'nobody:a:b' }, path)).toMatch(/^403.*no permission to DESCRIBE/)
     expect(await call(reader, path)).toMatch(/^200/)
     expect(await call(byCertificate, path)).toMatch(/^200/)
   }
@@ -166,14 +166,14 @@ test('the routes of a node leave out the topics that the user may not describe',
     expect(await call({ ...reader, port: http2 }, path)).toMatch(/^200(?!.*hidden).*"topic"/)
   }
   expect(await call({ ...reader, port: http2 }, '/console/node/log/hidden/0')).toMatch(/^403/)
-  expect(await call(reader, '/api/flush', {})).toMatch(/^403.*no right to ALTER/)
+  expect(await call(reader, '/api/flush', {})).toMatch(/^403.*no permission to ALTER/)
 })
 
 test.each([
   ['password', reader],
   ['certificate', byCertificate],
 ])(
-  'the console has only the rights of a user with a %s, on another broker too',
+  'the console has only the permissions of a user with a %s, on another broker too',
   { tags: 'ci' },
   async (kind, who) => {
     expect(await view(admin, 'topics')).toContain('hidden')
@@ -194,7 +194,7 @@ test.each([
 )
 
 test(
-  'the overviews work for a user with few rights, and name no hidden topic',
+  'the overviews work for a user with few permissions, and name no hidden topic',
   { tags: 'ci' },
   async () => {
     const query = {
@@ -225,8 +225,15 @@ test(
   'the client settings of a new user connect as the console shows them',
   { tags: 'ci' },
   async () => {
-    const rights = { produce: '', consume: 'topic', groups: '', transactionalIds: '', password: '' }
-    const create = (name: string) => call(admin, '/console/change/createUser', { ...rights, name })
+    const permissions = {
+      produce: '',
+      consume: 'topic',
+      groups: '',
+      transactionalIds: '',
+      password: '',
+    }
+    const create = (name: string) =>
+      call(admin, '/console/change/createUser', { ...permissions, name })
     expect(await create('*')).toMatch(/^400.*is everybody/)
     const { secrets = [] } = JSON.parse((await create('mail')).slice(4)) as AccessDone
     const cwd = temporaryFolder('user')
@@ -306,7 +313,7 @@ test(
     expect(await call({ ...reader, port }, path, record('topic'))).toMatch(/^200/)
     expect(await call({ ...reader, port }, path, record('hidden'))).toMatch(/^400/)
     expect(await view({ ...reader, port }, 'topics')).toMatch(/"records":1,.*"total":1/)
-    // Its public listener knows no console users. The node's rights must not stand in.
+    // Its public listener knows no console users. The node's permissions must not stand in.
     const refused = await connect('admin', node.port('IN'), 'User:reader')
     await expect(ask(refused, 'Metadata')).rejects.toThrow('cannot act for a user of this console')
   },

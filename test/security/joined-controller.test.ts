@@ -15,7 +15,7 @@ import { readClientSecurity } from '../../src/security/client-security.ts'
 import type { Settings } from '../harness/broker.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { freePortRange, temporaryFolder } from '../harness/processes.ts'
-import { ask, errorsIn } from '../harness/rights/requests.ts'
+import { ask, errorsIn } from '../harness/permissions/requests.ts'
 import { issue, makeCa, storeFiles } from '../harness/tls/pki.ts'
 
 const JAAS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config'

@@ -1,13 +1,13 @@
 /**
  * Each role of `acl create` makes its calls with exactly its ACLs. The node's audit log shows that
- * nothing was denied, and that each right of the role was used.
+ * nothing was denied, and that each permission of the role was used.
  *
  * @module-tag ci
  */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { aclsOfFlags } from '../../src/cli/security/acl-flags.ts'
 import { logPresets, queuePresets } from '../../src/cli/security/presets.ts'
-import type { Presets, Rights } from '../../src/cli/security/presets.ts'
+import type { Presets, Permissions } from '../../src/cli/security/presets.ts'
 import { createTopic, updateFeatures } from '../../src/client/admin/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { createAllAcls } from '../../src/client/security/index.ts'
@@ -41,7 +41,7 @@ const OPTIONAL = [
   /^DESCRIBE TOPIC (plain|q\.delayed|log\.meta)\.(meta|delayed)$/,
 ]
 
-/** The rights for which the audit log shows no use here. */
+/** The permissions for which the audit log shows no use here. */
 const UNSEEN: Record<string, string[]> = {
   // A worker creates the shared state only for a job that has blocked three workers.
   'queue work': ['CREATE TOPIC q.queue-state', 'CREATE TOPIC q.queue-state.meta'],
@@ -104,7 +104,7 @@ type Scene = (trial: Trial, world: QueueWorld) => Promise<void>
 function inTrial(scene: Scene): () => Promise<void> {
   return inWorld(async (world) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    // Snapshots and trimming need rights too, and would otherwise come only after megabytes.
+    // Snapshots and trimming need permissions too, and would otherwise come only after megabytes.
     vi.spyOn(Snapshotter.prototype, 'isDue').mockImplementation(
       (before, after) => Math.floor(before / 300) < Math.floor(after / 300),
     )
@@ -298,7 +298,7 @@ const LOG_SCENES: Record<string, Scene> = {
   },
 }
 
-/** With one right on each topic. The message waits for a timer. */
+/** With one permission on each topic. The message waits for a timer. */
 async function countFromTopicToTopic(trial: Trial, world: QueueWorld): Promise<void> {
   for (const name of ['in', 'out']) await createTopic(world.client(), { name })
   await trial.allow({ topic: ['in'], operation: ['read'] })
@@ -377,8 +377,8 @@ const STORE_SCENES: Record<string, Scene> = {
 }
 
 /** The only prefix is that of outboxes, and the scene's is called `results`. */
-function listed(rights: readonly Rights[]): string[] {
-  return rights.flatMap(({ operations, type, names, isPrefixed }) =>
+function listed(permissions: readonly Permissions[]): string[] {
+  return permissions.flatMap(({ operations, type, names, isPrefixed }) =>
     operations.flatMap((operation) =>
       names.map((name) => `${operation} ${type} ${name}${isPrefixed ? 'results' : ''}`),
     ),
@@ -389,9 +389,9 @@ describe.each([
   ['queue', 'q', queuePresets('q'), QUEUE_SCENES],
   ['log', 'log', logPresets('log'), LOG_SCENES],
 ] as const)('on a %s', (kind, name, { roles }, scenes) => {
-  for (const [role, { calls, rights }] of Object.entries(roles)) {
+  for (const [role, { calls, permissions }] of Object.entries(roles)) {
     test(
-      `the role ${role} is enough for its calls, and they use each of its rights`,
+      `the role ${role} is enough for its calls, and they use each of its permissions`,
       inTrial(async (trial, world) => {
         await trial.allow({ [kind]: [name], role: [role] })
         await (scenes[role] as Scene)(trial, world)
@@ -403,7 +403,7 @@ describe.each([
         }
         expect(calls.filter((it) => !trial.calls.has(it))).toEqual([])
         const used = trial.audited('allowed')
-        expect(listed(rights).filter((it) => !used.includes(it))).toEqual(
+        expect(listed(permissions).filter((it) => !used.includes(it))).toEqual(
           UNSEEN[`${kind} ${role}`] ?? [],
         )
       }),

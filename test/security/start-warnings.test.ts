@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 
 test('a node warns at its start of PLAIN without TLS beyond loopback', async () => {
   const world = new SecuredWorld()

@@ -178,7 +178,7 @@ class Worker(Task):
         self.must_rewind = False
 
     def transact(self, messages):
-        # After an error that an abort does not mend, the next step starts a new producer.
+        # After an error that an abort does not fix, the next step starts a new producer.
         producer, self.producer = self.producer, None
         try:
             self.write(producer, messages)

@@ -22,7 +22,7 @@ async function handle({
   attempt,
 }: Job<SoakJob>): Promise<void> {
   const run: Run = { id, number, earlyMs: Math.max(0, dueMs - Date.now()) }
-  if (kind === 'final' && !existsSync(join(folder, 'mended'))) {
+  if (kind === 'final' && !existsSync(join(folder, 'fixed'))) {
     throw new FinalError('There is no such address')
   }
   if (kind === 'flaky' && attempt < 3) throw new Error('The provider is down')

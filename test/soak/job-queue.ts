@@ -61,7 +61,7 @@ const JOBS_AT_ONCE = 100
 const REMINDER_MS = 86_400_000
 /** So many reminders wait during all faults. */
 const STANDING_JOBS = 1_500
-const OWN_ID_CHANCE = 0.2
+const CUSTOM_ID_CHANCE = 0.2
 const BACKUP_INTERVAL_MS = 5_000
 const PATIENCE_MS = 180_000
 const SETTINGS = {
@@ -128,7 +128,7 @@ class QueueSoak {
   /** The last quick job without a custom id, unless it was given to `cancel`. */
   #lastQuickId: string | null = null
   /** The custom job ids around the present fault, which are added once more after it. */
-  #lastOwnIds: string[] = []
+  #lastCustomIds: string[] = []
   /** Their jobs may be stored, and are cancelled at the end. */
   readonly #failedReminders: string[] = []
 
@@ -169,7 +169,7 @@ class QueueSoak {
       state = `${this.#addedCount} added, ${shadow.confirmed.size} confirmed`
     })
     await adding
-    await Promise.all(this.#lastOwnIds.splice(0).map((id) => this.#add(this.#rival, id)))
+    await Promise.all(this.#lastCustomIds.splice(0).map((id) => this.#add(this.#rival, id)))
     return `${FAULT_TEXTS[fault]} at ${state}`
   }
 
@@ -201,11 +201,11 @@ class QueueSoak {
     return `${this.#addedCount} added; ${this.#shadow.judge(letters)}; get is right about ${ids.length} ids, and counts ${this.#checkedCounts} times`
   }
 
-  /** Mends the cause of the dead letters, and retries them from two programs at once. */
+  /** Fixes the cause of the dead letters, and retries them from two programs at once. */
   async retryLetters(): Promise<string> {
     const { dead } = await this.#queue.counts()
     const { position } = this.#shadow
-    writeFileSync(join(this.#folder, 'mended'), '')
+    writeFileSync(join(this.#folder, 'fixed'), '')
     await Promise.all([this.#queue.retryDeadLetters(), this.#rival.retryDeadLetters()])
     await this.#whenEmpty()
     const { length } = this.#shadow.runsFrom(position)
@@ -272,12 +272,12 @@ class QueueSoak {
   }
 
   async #addOne(index: number): Promise<void> {
-    if (this.#random() >= OWN_ID_CHANCE) {
+    if (this.#random() >= CUSTOM_ID_CHANCE) {
       await this.#add(this.#queue)
       return
     }
     const id = `order-${index}`
-    this.#lastOwnIds.push(id)
+    this.#lastCustomIds.push(id)
     await Promise.all([this.#add(this.#queue, id), this.#add(this.#rival, id)])
   }
 
@@ -328,7 +328,7 @@ class QueueSoak {
     const counts = await this.#rival.counts().catch(nullIfUnavailable)
     if (counts === null) return
     const { waiting, delayed, dead } = counts
-    const delayedMin = Math.max(0, STANDING_JOBS - 2 * this.#lastOwnIds.length - JOBS_AT_ONCE)
+    const delayedMin = Math.max(0, STANDING_JOBS - 2 * this.#lastCustomIds.length - JOBS_AT_ONCE)
     const recordsMax = STANDING_JOBS + 2 * this.#valueCount + JOBS_AT_ONCE
     if (waiting < 0 || delayed < delayedMin || waiting + delayed + dead > recordsMax)
       throw new Error(`counts says ${JSON.stringify(counts)} after ${this.#valueCount} jobs`)

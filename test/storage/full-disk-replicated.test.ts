@@ -16,7 +16,7 @@ import {
   planTopicTrim,
 } from '../../src/replicated/inspect/index.ts'
 import { codeOf, LogWorld } from '../../src/replicated/log-world.fixture.ts'
-import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import { onTopics, PermissionsWorld } from '../../src/replicated/permissions-world.fixture.ts'
 import { openStorage } from '../../src/replicated/storage/open.ts'
 import { RULES, SALE } from './full-disk.fixture.ts'
 
@@ -153,14 +153,14 @@ const remove = (log: OperatedLog) => log.removeReader('forgotten')
 const [DELETE, WRITE] = ['DELETE TOPIC log', 'WRITE TOPIC log.meta']
 
 test.for([
-  { command: 'log trim', work: trim, rights: [DELETE], isFull: true },
-  { command: 'log remove-reader', work: remove, rights: [WRITE], isFull: false },
-  { command: 'log remove-reader', work: remove, rights: [WRITE, DELETE], isFull: true },
+  { command: 'log trim', work: trim, permissions: [DELETE], isFull: true },
+  { command: 'log remove-reader', work: remove, permissions: [WRITE], isFull: false },
+  { command: 'log remove-reader', work: remove, permissions: [WRITE, DELETE], isFull: true },
 ])(
-  '$command needs the rights that the manual names (a full node: $isFull)',
+  '$command needs the permissions that the manual names (a full node: $isFull)',
   { tags: 'ci' },
-  ({ work, rights, isFull }) =>
-    RightsWorld.with(async (world) => {
+  ({ work, permissions, isFull }) =>
+    PermissionsWorld.with(async (world) => {
       world.node(1).kill()
       await world.start(1, { 'log.dir.reserve.bytes': '262144' })
       const shop = await ReplicatedMachine.open(world.client(), 'log', {
@@ -183,7 +183,7 @@ test.for([
       }
       await world.allowOnly(toLook)
       expect(await codeOf(operate())).toBe('NOT_ALLOWED')
-      await world.allowOnly([...toLook, ...rights])
+      await world.allowOnly([...toLook, ...permissions])
       if (isFull) {
         const { volume } = world.node(1).machine
         volume.capacityBytes = volume.usedBytes

@@ -12,7 +12,10 @@ import { allOf } from '../../src/replicated/history-suite.fixture.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { charge, CREDIT, readLedger, RESULTS } from '../../src/replicated/results-suite.fixture.ts'
 import type { ResultsSetup } from '../../src/replicated/results-suite.fixture.ts'
-import { restoreRights, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import {
+  restorePermissions,
+  PermissionsWorld,
+} from '../../src/replicated/permissions-world.fixture.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 
 // Simulated time would pass while a node imports these.
@@ -71,7 +74,7 @@ test('an embedded machine has its results and ids after a restore', () => {
 
 test(
   'a replicated machine has its results and ids after a restore',
-  RightsWorld.with(
+  PermissionsWorld.with(
     (world) =>
       expectRestored(
         () => ReplicatedMachine.open(world.client(), 'log', OPTIONS),
@@ -79,7 +82,7 @@ test(
           const timeMs = await world.backedUpMs()
           return async () => {
             await world.deleteLog()
-            await world.allowOnly(restoreRights())
+            await world.allowOnly(restorePermissions())
             await world.restoreLog(timeMs)
           }
         },

@@ -11,7 +11,10 @@ import { openStore } from '../../src/embedded/index.ts'
 import type { AnyStore, Outbox, OutboxMessage, StoreSettings } from '../../src/embedded/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
 import * as replicated from '../../src/replicated/package/index.ts'
-import { restoreRights, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import {
+  restorePermissions,
+  PermissionsWorld,
+} from '../../src/replicated/permissions-world.fixture.ts'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
@@ -92,7 +95,7 @@ test('a restored embedded store repeats messages with their ids, and its sequenc
 
 test(
   'a restored replicated store repeats messages with their ids, and its sequences go on ascending',
-  RightsWorld.with(
+  PermissionsWorld.with(
     (world) =>
       expectRestored({
         open: (settings) => openReplicatedStore<Tables>(world.client(), 'log', settings),
@@ -100,7 +103,7 @@ test(
           const timeMs = await world.backedUpMs()
           return async () => {
             await world.deleteLog()
-            await world.allowOnly(restoreRights())
+            await world.allowOnly(restorePermissions())
             await world.restoreLog(timeMs)
           }
         },

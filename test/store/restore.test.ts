@@ -9,7 +9,10 @@ import { expect, test } from 'vitest'
 import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
 import { openStore } from '../../src/embedded/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
-import { restoreRights, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import {
+  restorePermissions,
+  PermissionsWorld,
+} from '../../src/replicated/permissions-world.fixture.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { Bank, pay, payWithSnapshots, positionOf } from './wallet.fixture.ts'
 import type { Wallet } from './wallet.fixture.ts'
@@ -81,7 +84,7 @@ test('a restored embedded store has its rows, answers and positions, and refuses
 
 test(
   'a restored replicated store has its rows, answers and positions, and refuses a lost position',
-  RightsWorld.with(
+  PermissionsWorld.with(
     (world) =>
       expectRestored({
         open: (bank) => openReplicatedStore(world.client(), 'log', bank.settings),
@@ -89,7 +92,7 @@ test(
           const timeMs = await world.backedUpMs()
           return async () => {
             await world.deleteLog()
-            await world.allowOnly(restoreRights())
+            await world.allowOnly(restorePermissions())
             await world.restoreLog(timeMs)
           }
         },

@@ -83,7 +83,7 @@ test('a job that runs during a skip keeps its lock', async () => {
 })
 
 test(
-  'with TLS, a login and few rights, an open queue outlasts a reset',
+  'with TLS, a login and few permissions, an open queue outlasts a reset',
   { tags: 'ci' },
   async () => {
     const allow = ['read', 'write', 'delete', 'describe-configs'] as const

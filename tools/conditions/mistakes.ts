@@ -20,20 +20,20 @@ interface Insertion {
   readonly text: string
 }
 
-/** The rooms take turns, so that the largest one does not get half of the mistakes. */
-export function pickMistakes(rooms: readonly string[], seed: number, count: number): Mistake[] {
+/** The modules take turns, so that the largest one does not get half of the mistakes. */
+export function pickMistakes(modules: readonly string[], seed: number, count: number): Mistake[] {
   const prng = new Prng(seed)
-  const conditions = rooms.map(conditionsOf)
+  const conditions = modules.map(conditionsOf)
   return Array.from({ length: count }, (_, index) => {
-    const left = conditions[index % rooms.length] ?? []
+    const left = conditions[index % modules.length] ?? []
     const [condition] = left.splice(prng.int(0, left.length - 1), 1)
     if (condition === undefined) throw new Error(`Cannot break ${count} conditions: too few exist`)
     return { ...condition, number: index + 1, always: prng.chance(0.5) }
   })
 }
 
-function conditionsOf(room: string): Array<Pick<Mistake, 'file' | 'start' | 'end'>> {
-  const files = globSync(`src/${room}/**/*.ts`, { cwd: projectRoot })
+function conditionsOf(module: string): Array<Pick<Mistake, 'file' | 'start' | 'end'>> {
+  const files = globSync(`src/${module}/**/*.ts`, { cwd: projectRoot })
   return files
     .filter((file) => !/(\.test|\.fixture|invariants)\.ts$/.test(file))
     .toSorted()

@@ -41,7 +41,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'backup.elected': ["This broker now archives the cluster's backup."],
   'backup.failing': [
     'The backup cannot write, has got no exact point for 30 s, or its newest one is broken, unconfirmed, or lacks damaged records. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
-    'If no `backup.recovered` follows, mend what the message names. Producers are not affected.',
+    'If no `backup.recovered` follows, fix what the message names. Producers are not affected.',
   ],
   'backup.forked': [
     'The cluster does not descend from the newest point of its archive, and has begun another one beside it.',
@@ -345,7 +345,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'node.address.failed': [
     'The node cannot write or remove `highwater.address` in its first log directory. It serves, but `--data` and new processes with `shared` do not find it.',
-    'Free some inodes or correct the rights, and restart the node. Until then use `--bootstrap`.',
+    'Free some inodes or correct the permissions, and restart the node. Until then use `--bootstrap`.',
   ],
   'node.data.misplaced': [
     "A new node has found another node's data on a volume of its container. Or, in the image, a log directory is on no volume.",
@@ -446,7 +446,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'registry.ids.unreserved': [
     'The controller refuses the setting in which the cluster remembers the schema ids. The registry works on, but would give them out again if `_schemas` were deleted.',
-    'Give the brokers the right ALTER_CONFIGS on the cluster.',
+    'Give the brokers the permission ALTER_CONFIGS on the cluster.',
   ],
   'registry.login_failed': [
     'A request to the schema registry had a wrong password, token or certificate.',
@@ -530,7 +530,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'share.dead_letter_failed': [
     'A share group cannot write to its dead-letter topic, and tries again. The partition stops once its window of record locks is full.',
-    "Mend what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
+    "Fix what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
   ],
   'share.records_deleted': [
     'Records of a topic that a job queue reads were deleted before they had run.',

@@ -5,7 +5,7 @@ export const earlierHangBlocksTheNext: Mutant = {
   title:
     'A disk that has hung lately is no better than one that hangs now, so no replica leaves the ISR',
   source: 'Highwater',
-  profile: 'sick',
+  profile: 'degraded',
   needs: ({ plan }) => plan?.story === 'a hang, and then another',
   complaint: /^no writes:/,
   seeds: 5,

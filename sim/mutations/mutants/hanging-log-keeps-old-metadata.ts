@@ -5,8 +5,8 @@ export const hangingLogKeepsOldMetadata: Mutant = {
   title:
     'A node whose metadata log hangs does not learn that it was replaced, and keeps its clients',
   source: 'the design for degraded disks',
-  profile: 'sick',
-  needs: ({ plan }) => plan?.story === 'one sick disk' && plan.sickness === 'hanging',
+  profile: 'degraded',
+  needs: ({ plan }) => plan?.story === 'one degraded disk' && plan.degradation === 'hanging',
   complaint: /^(old metadata|slow writes|has not stepped aside):/,
   seeds: 5,
   patches: [

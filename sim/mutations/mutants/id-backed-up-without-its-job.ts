@@ -7,7 +7,7 @@ export const idBackedUpWithoutItsJob: Mutant = {
   source: 'Highwater',
   profile: 'queue',
   needs: ({ nodes, queue, faults }) =>
-    queue.restores && nodes.length > 1 && queue.ownIdChance > 0.5 && faults < 3,
+    queue.restores && nodes.length > 1 && queue.customIdChance > 0.5 && faults < 3,
   complaint: /^restored id:/,
   seeds: 20,
   patches: [

@@ -5,7 +5,7 @@ export const idClaimedOnlyByItsWriter: Mutant = {
   title: "A worker starts a job with a custom id before anybody has recorded the job's claim",
   source: 'the design of the job queue',
   profile: 'queue',
-  needs: ({ nodes, queue }) => nodes.length === 1 && queue.ownIdChance > 0.5 && !queue.cancels,
+  needs: ({ nodes, queue }) => nodes.length === 1 && queue.customIdChance > 0.5 && !queue.cancels,
   complaint: /^two jobs:/,
   seeds: 20,
   patches: [

@@ -70,7 +70,7 @@ import { shortReplicaLeads } from './short-replica-leads.ts'
 import { stringOutgrowsItsField } from './string-outgrows-its-field.ts'
 import { deletedUserLogsIn } from './deleted-user-logs-in.ts'
 import { allowHidesDeny } from './allow-hides-deny.ts'
-import { fetchOutlivesItsRight } from './fetch-outlives-its-right.ts'
+import { fetchOutlivesItsPermission } from './fetch-outlives-its-permission.ts'
 import { returnedPartitionHasNoOwner } from './returned-partition-has-no-owner.ts'
 import { fencedMemberStaysOut } from './fenced-member-stays-out.ts'
 import { commitNeedsNewestEpoch } from './commit-needs-newest-epoch.ts'
@@ -124,9 +124,9 @@ import { doubtFailsAppendedRecords } from './doubt-fails-appended-records.ts'
 import { oldOnlyVoterLeads } from './old-only-voter-leads.ts'
 import { copyKeepsOldAddresses } from './copy-keeps-old-addresses.ts'
 import { hangingLogKeepsOldMetadata } from './hanging-log-keeps-old-metadata.ts'
-import { sickDiskKeepsLeading } from './sick-disk-keeps-leading.ts'
+import { degradedDiskKeepsLeading } from './degraded-disk-keeps-leading.ts'
 import { earlierHangBlocksTheNext } from './earlier-hang-blocks-the-next.ts'
-import { wellReplicaStaysAside } from './well-replica-stays-aside.ts'
+import { healthyReplicaStaysOut } from './healthy-replica-stays-out.ts'
 import { electionTimeoutNeverGrows } from './election-timeout-never-grows.ts'
 import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
@@ -239,7 +239,7 @@ export const mutants: readonly Mutant[] = [
   sessionNeverEnds,
   deletedUserLogsIn,
   allowHidesDeny,
-  fetchOutlivesItsRight,
+  fetchOutlivesItsPermission,
   returnedPartitionHasNoOwner,
   fencedMemberStaysOut,
   commitNeedsNewestEpoch,
@@ -310,9 +310,9 @@ export const mutants: readonly Mutant[] = [
   doubtFailsAppendedRecords,
   electionTimeoutNeverGrows,
   hangingLogKeepsOldMetadata,
-  wellReplicaStaysAside,
+  healthyReplicaStaysOut,
   earlierHangBlocksTheNext,
-  sickDiskKeepsLeading,
+  degradedDiskKeepsLeading,
   copyKeepsOldAddresses,
   oldOnlyVoterLeads,
 ]

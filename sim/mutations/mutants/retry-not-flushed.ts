@@ -5,8 +5,8 @@ export const retryNotFlushed: Mutant = {
   title: 'The acceptance of a job is flushed, and its copy for a retry or a delay is not',
   source: 'Highwater',
   profile: 'queue',
-  needs: ({ queue: { cuts, ownIdChance } }) =>
-    cuts?.hasBacklog === true && cuts.flushesProgress && !cuts.erases && ownIdChance === 0,
+  needs: ({ queue: { cuts, customIdChance } }) =>
+    cuts?.hasBacklog === true && cuts.flushesProgress && !cuts.erases && customIdChance === 0,
   complaint: /^lost job:/,
   seeds: 20,
   patches: [

@@ -122,7 +122,7 @@ export class ArchiveReader {
     return null
   }
 
-  /** Keeps cleaning away. Take it before choosing a point. Without the right to write, it warns. */
+  /** Keeps cleaning away. Take it before choosing a point. Without the permission to write, it warns. */
   hold(onWarning: (message: string) => void): Promise<Hold> {
     return takeHold(this.#archive.folder, onWarning)
   }

@@ -14,10 +14,10 @@ import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime, present } from '../../base/index.ts'
 import {
-  checkGroupRight,
-  checkClusterRights,
+  checkGroupPermission,
+  checkClusterPermissions,
   checkMayCreateTopics,
-  checkTopicRights,
+  checkTopicPermissions,
 } from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -40,7 +40,7 @@ import { planTopic, pointIdOf, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
 import { namedReadersIn, planShareGroups } from './readers.ts'
 import { withRestoreRetries } from './retries.ts'
-import { checkShareGroupRights, restorePlaces, restoreShareGroup } from './share-group.ts'
+import { checkShareGroupPermissions, restorePlaces, restoreShareGroup } from './share-group.ts'
 import type { ArchivedShares, SharePlaces } from './share-group.ts'
 import { checkBrokers, create, discard, handOver, describeTarget } from './target.ts'
 import type { Target } from './target.ts'
@@ -129,14 +129,14 @@ export async function restoreTopics(
   const point = wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : undefined
   const pointId = point?.id ?? options.pointId
   if (!dryRun)
-    await checkRights(
+    await checkPermissions(
       client,
       wishesAt(point).map((it) => it.as),
     )
   const sources: Source[] = []
   for (const wish of wishesAt(point))
     sources.push(await readSource(client, reader, { ...wish, pointId }))
-  if (!dryRun) for (const source of sources) await checkRightsOnGroups(client, source)
+  if (!dryRun) for (const source of sources) await checkPermissionsOnGroups(client, source)
   const restored: RestoredTopic[] = []
   const ofQueues = new Map<string, ArchivedShares>()
   for (const source of sources) {
@@ -169,27 +169,31 @@ type Options = RestoreTopicOptions & {
 }
 
 /** Without these, the restore would stop when it has created topics that no client can use. */
-function checkRights(client: ClusterClient, names: readonly string[]): Promise<void> {
+function checkPermissions(client: ClusterClient, names: readonly string[]): Promise<void> {
   return withRestoreRetries(client, async () => {
-    await checkClusterRights(client, 'restore', ['ALTER'])
-    await checkTopicRights(client, 'restore', names, ['WRITE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'])
+    await checkClusterPermissions(client, 'restore', ['ALTER'])
+    await checkTopicPermissions(client, 'restore', names, [
+      'WRITE',
+      'DESCRIBE_CONFIGS',
+      'ALTER_CONFIGS',
+    ])
     await checkMayCreateTopics(client, 'restore', names)
   })
 }
 
 /** The same for the groups, which only the backup can name. */
-function checkRightsOnGroups(
+function checkPermissionsOnGroups(
   client: ClusterClient,
   { options, offsets, archived }: Source,
 ): Promise<void> {
   const { topic, as: name, queues } = options
   return withRestoreRetries(client, async () => {
-    if (offsets.size > 0) await checkTopicRights(client, 'restore', [name], ['READ'])
-    for (const group of offsets.keys()) await checkGroupRight(client, 'restore', group, 'READ')
+    if (offsets.size > 0) await checkTopicPermissions(client, 'restore', [name], ['READ'])
+    for (const group of offsets.keys()) await checkGroupPermission(client, 'restore', group, 'READ')
     if (!queues.includes(topic)) return
-    await checkShareGroupRights(client, topic, archived)
+    await checkShareGroupPermissions(client, topic, archived)
     const states = stateTopicsOf(topic, archived.point)
-    if (states.length > 0) await checkTopicRights(client, 'restore', states, ['READ'])
+    if (states.length > 0) await checkTopicPermissions(client, 'restore', states, ['READ'])
   })
 }
 

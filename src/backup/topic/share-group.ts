@@ -6,8 +6,8 @@ import type { ArchivedLog, Point } from '../../archive/index.ts'
 import { counted, partitionName, present } from '../../base/index.ts'
 import {
   alterConfigs,
-  checkGroupRight,
-  checkTopicRights,
+  checkGroupPermission,
+  checkTopicPermissions,
   describeTopics,
   setGroupOffsets,
 } from '../../client/admin/index.ts'
@@ -87,7 +87,7 @@ export async function restoreShareGroup(
 }
 
 /** Rejects with KafkaError if {@link restoreShareGroup} would lack a permission. */
-export async function checkShareGroupRights(
+export async function checkShareGroupPermissions(
   client: ClusterClient,
   group: string,
   { image, shares }: ArchivedShares,
@@ -100,8 +100,8 @@ export async function checkShareGroupRights(
     key.groupId === group ? (image.topics.byId(key.topicId)?.name ?? []) : [],
   )
   if (topics.length === 0) return
-  await checkGroupRight(client, 'restore', group, 'READ')
-  await checkTopicRights(client, 'restore', [...new Set(topics)], ['READ'])
+  await checkGroupPermission(client, 'restore', group, 'READ')
+  await checkTopicPermissions(client, 'restore', [...new Set(topics)], ['READ'])
 }
 
 async function setConfigs(

@@ -107,7 +107,7 @@ export async function canRestore(node: NodeConnection): Promise<boolean> {
   try {
     const { errorCode } = await sendSteps(node, ZERO_UUID, [])
     if (errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED) {
-      checkError(errorCode, 'restore a topic', 'It needs the right ALTER on the cluster.')
+      checkError(errorCode, 'restore a topic', 'It needs the permission ALTER on the cluster.')
     }
     return errorCode === 0
   } catch (error) {

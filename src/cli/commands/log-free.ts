@@ -22,7 +22,7 @@ import type { CommonOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
 import type { ConfirmOptions } from '../confirm.ts'
 import { oneLine } from '../output.ts'
-import { previewRights } from '../preview.ts'
+import { previewPermissions } from '../preview.ts'
 import { directoryOf, LOG_HELP, offsetArgument, refuseRoot } from './log-argument.ts'
 
 type Options = CommonOptions & ConfirmOptions
@@ -83,7 +83,7 @@ export function registerTrim(parent: Command): void {
 function operate(
   name: string,
   options: Options,
-  needs: readonly [topics: string[], right: 'WRITE' | 'DELETE'],
+  needs: readonly [topics: string[], permission: 'WRITE' | 'DELETE'],
   work: (log: OperatedLog) => Promise<void>,
 ): Promise<void> {
   return tellingFailure(options, () => {
@@ -91,7 +91,8 @@ function operate(
     if (path === null) {
       return useClient(options, async (client) => {
         await findLog(client, name)
-        if (options.dryRun) await previewRights(client, `change log '${name}'`, { topics: needs })
+        if (options.dryRun)
+          await previewPermissions(client, `change log '${name}'`, { topics: needs })
         await operateLog(client, name, work)
       })
     }

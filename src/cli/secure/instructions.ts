@@ -37,7 +37,7 @@ For production:
   - Renew the node and client certificates within ${days} days. Nodes need no restart for that.
     highwater secure --issue ${path()} --node 1 --client admin
   - Set log.dirs to your data disk before you format. Delete admin.scram afterwards.
-  - Give each application its own login and rights: highwater user, highwater acl.
+  - Give each application its own login and permissions: highwater user, highwater acl.
 `
 }
 

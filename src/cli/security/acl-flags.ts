@@ -6,7 +6,7 @@ import { CLUSTER_NAME, formatAcl, WILDCARD } from '../../security/acls/index.ts'
 import type { Acl, ResourceType } from '../../security/acls/index.ts'
 import { UsageError } from '../failure.ts'
 import { logPresets, queuePresets } from './presets.ts'
-import type { Presets, Rights } from './presets.ts'
+import type { Presets, Permissions } from './presets.ts'
 
 export interface ResourceFlags {
   readonly topic?: readonly string[]
@@ -67,8 +67,8 @@ function aclsOfRoles(flags: AclFlags, grantees: readonly Grantee[]): Acl[] {
   if (queue.length + log.length === 0) throw new UsageError('--role needs --queue or --log')
   const roles = flags.role?.flatMap((list) => list.split(',')) ?? []
   const acls = [
-    ...queue.flatMap((name) => rightsOf('queue', presetsOfQueue(name), roles)),
-    ...log.flatMap((name) => rightsOf('log', logPresets(name), roles)),
+    ...queue.flatMap((name) => permissionsOf('queue', presetsOfQueue(name), roles)),
+    ...log.flatMap((name) => permissionsOf('log', logPresets(name), roles)),
   ].flatMap(({ operations, names, ...kind }) =>
     aclsOf({
       grantees,
@@ -88,11 +88,15 @@ function presetsOfQueue(name: string): Presets {
   }
 }
 
-function rightsOf(kind: string, { common, roles }: Presets, wanted: readonly string[]): Rights[] {
+function permissionsOf(
+  kind: string,
+  { common, roles }: Presets,
+  wanted: readonly string[],
+): Permissions[] {
   const known = Object.keys(roles)
   const allowed = `the roles on a ${kind} are ${known.join(', ')}`
   if (wanted.length === 0) throw new UsageError(`--${kind} needs --role: ${allowed}`)
   const unknown = wanted.find((role) => !known.includes(role))
   if (unknown !== undefined) throw new UsageError(`Cannot use the role '${unknown}': ${allowed}`)
-  return [...common, ...wanted.flatMap((role) => roles[role]?.rights ?? [])]
+  return [...common, ...wanted.flatMap((role) => roles[role]?.permissions ?? [])]
 }

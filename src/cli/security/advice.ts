@@ -1,5 +1,5 @@
 /** Adds advice to the errors that a secured cluster causes. */
-import { KafkaError, AuthenticationError, MissingRightError } from '../../client/index.ts'
+import { KafkaError, AuthenticationError, MissingPermissionError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes, SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
@@ -7,11 +7,11 @@ import { NodeConnection, RpcError } from '../../rpc/index.ts'
 /** Returns the error to report for a failed command. */
 export async function withSecurityAdvice(error: unknown, client: ClusterClient): Promise<unknown> {
   const sasl = client.security?.sasl
-  if (error instanceof MissingRightError) {
+  if (error instanceof MissingPermissionError) {
     error.message += "\nAn administrator can grant that with 'highwater acl create'."
   } else if (error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')) {
     const who = sasl?.user ? `User:${sasl.user}` : 'Your user'
-    error.message += `\n${who} lacks a right. The node's log names it, and an administrator can grant it with 'highwater acl create'.`
+    error.message += `\n${who} lacks a permission. The node's log names it, and an administrator can grant it with 'highwater acl create'.`
   }
   return (await missingLogin(error, client)) ?? error
 }

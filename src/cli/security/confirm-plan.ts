@@ -5,7 +5,7 @@ import type { Plan } from '../../client/security/index.ts'
 import type { CommonOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
 import type { ConfirmOptions } from '../confirm.ts'
-import { previewRights } from '../preview.ts'
+import { previewPermissions } from '../preview.ts'
 
 export type PlanOptions = CommonOptions & ConfirmOptions
 
@@ -23,7 +23,8 @@ export function confirmedPlan(
 ): Promise<boolean> {
   return confirmed(options, async () => {
     const { lines, warnings } = await makePlan()
-    if (options.dryRun) await previewRights(client, 'change users or ACLs', { cluster: ['ALTER'] })
+    if (options.dryRun)
+      await previewPermissions(client, 'change users or ACLs', { cluster: ['ALTER'] })
     const marked = warnings.map((it) => `Warning: ${it}`)
     return { question, lines: [...lines, ...marked], details: { warnings } }
   })

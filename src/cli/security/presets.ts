@@ -7,7 +7,7 @@ import { layoutOf, topicsOf } from '../../queue/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
 
 /** Each of the operations on each of the resources. */
-export interface Rights {
+export interface Permissions {
   readonly operations: readonly Operation[]
   readonly type: 'TOPIC' | 'GROUP' | 'TRANSACTIONAL_ID'
   readonly names: readonly string[]
@@ -24,25 +24,25 @@ export interface Preset {
    * coarser.
    */
   readonly alsoAllows: readonly string[]
-  readonly rights: readonly Rights[]
+  readonly permissions: readonly Permissions[]
 }
 
 export interface Presets {
   /** A part of every role. */
-  readonly common: readonly Rights[]
+  readonly common: readonly Permissions[]
   readonly roles: Readonly<Record<string, Preset>>
 }
 
-function onTopics(operations: readonly Operation[], ...names: string[]): Rights {
+function onTopics(operations: readonly Operation[], ...names: string[]): Permissions {
   return { operations, type: 'TOPIC', names }
 }
 
-function onGroups(operations: readonly Operation[], ...names: string[]): Rights {
+function onGroups(operations: readonly Operation[], ...names: string[]): Permissions {
   return { operations, type: 'GROUP', names }
 }
 
 /** A store's producers use one name for their transactional id and their group. */
-function onTransactions(name: string, isPrefixed: boolean): Rights[] {
+function onTransactions(name: string, isPrefixed: boolean): Permissions[] {
   return [
     { operations: ['WRITE'], type: 'TRANSACTIONAL_ID', names: [name], isPrefixed },
     { operations: ['READ'], type: 'GROUP', names: [name], isPrefixed },
@@ -89,13 +89,13 @@ export function queuePresets(queue: string): Presets {
         who: 'a program that adds or schedules jobs',
         calls: ['add', 'addIfAbsent', 'get', 'schedule', 'runSchedule', 'removeSchedule'],
         alsoAllows: ['counts', 'schedules', 'isPaused', 'pause', 'resume'],
-        rights: [onTopics(['WRITE'], name, delayed), useState],
+        permissions: [onTopics(['WRITE'], name, delayed), useState],
       },
       work: {
         who: 'a worker',
         calls: ['work'],
         alsoAllows: [...likeWorker],
-        rights: [
+        permissions: [
           ...takeJobs,
           onTopics(['WRITE'], dead),
           useState,
@@ -116,7 +116,7 @@ export function queuePresets(queue: string): Presets {
           'idle',
         ],
         alsoAllows: [],
-        rights: [onTopics(['READ'], ...topicsOf(layout))],
+        permissions: [onTopics(['READ'], ...topicsOf(layout))],
       },
       manage: {
         who: 'an operator, or a program that cancels jobs',
@@ -143,7 +143,7 @@ export function queuePresets(queue: string): Presets {
           'isPaused',
           'idle',
         ],
-        rights: [
+        permissions: [
           onTopics(['READ', 'WRITE'], name),
           onTopics(['READ'], delayed),
           onTopics(['READ', 'WRITE', 'DELETE'], dead),
@@ -155,7 +155,7 @@ export function queuePresets(queue: string): Presets {
         who: 'whoever [erases](../operations/erase.md#a-job-queue) finished jobs',
         calls: ['erase'],
         alsoAllows: ['work', ...likeWorker],
-        rights: [
+        permissions: [
           ...takeJobs,
           onTopics(['WRITE', 'DELETE'], dead),
           onTopics(['READ', 'WRITE', 'DELETE'], ...stateTopics),
@@ -166,7 +166,7 @@ export function queuePresets(queue: string): Presets {
         who: 'whoever opens the queue first, runs `queue create`, or changes `keepHistoryMs`',
         calls: [],
         alsoAllows: [],
-        rights: [
+        permissions: [
           onTopics(['CREATE'], name, delayed, dead, history),
           onTopics(['WRITE', 'ALTER_CONFIGS'], dead),
           onTopics(['ALTER_CONFIGS'], history),
@@ -177,7 +177,7 @@ export function queuePresets(queue: string): Presets {
         who: 'whoever deletes the queue',
         calls: ['deleteQueue'],
         alsoAllows: [],
-        rights: [
+        permissions: [
           onTopics(['DELETE'], ...topicsOf(layout)),
           onGroups(['DELETE'], name, delayed),
           onGroups(['ALTER_CONFIGS'], name),
@@ -206,13 +206,13 @@ export function logPresets(name: string): Presets {
           'checkStateMachine',
         ],
         alsoAllows: ['subscribers'],
-        rights: [],
+        permissions: [],
       },
       follow: {
         who: 'the same with named readers or subscribers, or a queue whose `topic` is the log',
         calls: ['openReader', 'subscribe'],
         alsoAllows: ['subscribers'],
-        rights: [onTopics(['WRITE'], meta)],
+        permissions: [onTopics(['WRITE'], meta)],
       },
       write: {
         who: 'a program without `readOnly`',
@@ -232,7 +232,7 @@ export function logPresets(name: string): Presets {
           'removeSubscriber',
         ],
         alsoAllows: ['subscribe'],
-        rights: [
+        permissions: [
           onTopics(['WRITE', 'DELETE'], name, meta),
           ...onTransactions(`${name}:outbox:`, true),
           ...onTransactions(`${name}:clock`, false),
@@ -242,13 +242,13 @@ export function logPresets(name: string): Presets {
         who: 'whoever opens the log first, unless its topics are declared',
         calls: [],
         alsoAllows: ['openReader', 'subscribe', 'subscribers'],
-        rights: [onTopics(['CREATE'], name, meta), onTopics(['WRITE'], meta)],
+        permissions: [onTopics(['CREATE'], name, meta), onTopics(['WRITE'], meta)],
       },
       delete: {
         who: 'whoever runs `log delete`',
         calls: [],
         alsoAllows: ['truncateBefore', 'subscribers'],
-        rights: [onTopics(['DELETE'], name, meta)],
+        permissions: [onTopics(['DELETE'], name, meta)],
       },
     },
   }

@@ -86,12 +86,12 @@ export type { QuorumEndpoint, QuorumReplica, QuorumState } from './quorum.ts'
 export { alterReassignments, listReassignments } from './reassignments.ts'
 export type { Reassignment, ReassignmentAnswer } from './reassignments.ts'
 export {
-  checkGroupRight,
-  checkClusterRights,
+  checkGroupPermission,
+  checkClusterPermissions,
   checkMayCreateTopics,
-  checkTopicRights,
-  isMissingRight,
-} from './rights.ts'
+  checkTopicPermissions,
+  isMissingPermission,
+} from './permissions.ts'
 export {
   clearThrottles,
   copyOf,
@@ -105,7 +105,7 @@ export type { Copy } from './throttle.ts'
 export { releaseLogDirThrottle, setLogDirThrottle } from './throttle-rates.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
-export { findStalls, sickDiskText, steppedAsideText } from './stalls.ts'
+export { findStalls, degradedDiskText, handedOverText } from './stalls.ts'
 export type { Stalls } from './stalls.ts'
 export { eraseTopics, erasureObstacles } from './erase.ts'
 export { fitToPolicy, isRefusedSetting } from './topic-policy.ts'

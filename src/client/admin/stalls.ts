@@ -9,12 +9,12 @@ import type { ClusterView } from './health.ts'
 /** Most fenced brokers are down, and some of those are silent. */
 const FENCED_MS = 1_000
 
-interface SickDisk extends DiskReading {
+interface DegradedDisk extends DiskReading {
   readonly broker: number
   readonly path: string
 }
 
-interface SteppedAside {
+interface HandedOverReplicas {
   readonly broker: number
   /** `hanging`, `slow` or `full`. */
   readonly cause: string
@@ -22,9 +22,9 @@ interface SteppedAside {
 }
 
 export interface Stalls {
-  readonly hangingDisks: readonly SickDisk[]
-  readonly slowDisks: readonly SickDisk[]
-  readonly steppedAside: readonly SteppedAside[]
+  readonly hangingDisks: readonly DegradedDisk[]
+  readonly slowDisks: readonly DegradedDisk[]
+  readonly steppedAside: readonly HandedOverReplicas[]
   readonly stalledPartitions: readonly StalledCommits[]
 }
 
@@ -53,7 +53,7 @@ export async function findStalls(
   const answers = (await Promise.all(asked)).flat()
   // A fenced broker may not know that it leads nothing.
   const current = answers.filter(({ isFenced }) => !isFenced)
-  const disksThatAre = (state: SickDisk['state']): SickDisk[] =>
+  const disksThatAre = (state: DegradedDisk['state']): DegradedDisk[] =>
     answers.flatMap(({ brokerId: broker, dirs }) =>
       dirs
         .filter((dir) => dir.state === state)
@@ -73,10 +73,10 @@ export async function findStalls(
   }
 }
 
-export function sickDiskText(disk: SickDisk): string {
+export function degradedDiskText(disk: DegradedDisk): string {
   return `${disk.path} of broker ${disk.broker} ${diskStateText(disk)}`
 }
 
-export function steppedAsideText({ broker, cause, replicas }: SteppedAside): string {
+export function handedOverText({ broker, cause, replicas }: HandedOverReplicas): string {
   return `${counted(replicas, 'replica')} of broker ${broker}, for a ${cause} disk`
 }

@@ -8,7 +8,7 @@ import type { OffsetSpec } from '../offsets/offset-spec.ts'
 import { listStartAndEndOffsets, partitionsOf, resolveOffsets } from '../offsets/resolve.ts'
 import { describeTopicConfigs } from './configs.ts'
 import { deleteRecords } from './partitions.ts'
-import { isMissingRight } from './rights.ts'
+import { isMissingPermission } from './permissions.ts'
 
 /** The records from `start` to before `newStart` go. */
 export interface Cut extends TopicPartition {
@@ -65,8 +65,8 @@ export async function previewTrim(
 
 /** In the order of a leader's checks. A user who may not read the topic's settings misses the last. */
 async function trimRefusal(client: ClusterClient, topic: string): Promise<number> {
-  const [found] = (await client.metadata([topic], false, { withRights: true })).topics
-  if (isMissingRight('DELETE', found?.topicAuthorizedOperations ?? 0))
+  const [found] = (await client.metadata([topic], false, { withPermissions: true })).topics
+  if (isMissingPermission('DELETE', found?.topicAuthorizedOperations ?? 0))
     return errorCodes.TOPIC_AUTHORIZATION_FAILED
   if (found?.isInternal === true) return errorCodes.INVALID_TOPIC_EXCEPTION
   const configs = await describeTopicConfigs(client, [topic], ['cleanup.policy'], () => {})
@@ -106,7 +106,7 @@ export function explainTrimError(errorCode: number): string | null {
     case errorCodes.INVALID_TOPIC_EXCEPTION:
       return "The topic is internal: the cluster's own state is in its records"
     case errorCodes.TOPIC_AUTHORIZATION_FAILED:
-      return 'That needs the right DELETE on the topic'
+      return 'That needs the permission DELETE on the topic'
     case errorCodes.REQUEST_TIMED_OUT:
       return 'The leader has deleted the records, but not every follower has confirmed it yet'
     case errorCodes.NETWORK_EXCEPTION:

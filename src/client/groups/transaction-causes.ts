@@ -91,7 +91,7 @@ function remedyOf(
   if (transaction === undefined) {
     return {
       advice:
-        'Whose it is could not be found out. That needs the right to read the topic that it writes to, and to describe its transactional id.',
+        'Whose it is could not be found out. That needs the permission to read the topic that it writes to, and to describe its transactional id.',
     }
   }
   const { topic, partition, startOffset, transactionalId, timeoutMs, isHanging } = transaction

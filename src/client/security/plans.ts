@@ -63,17 +63,17 @@ export async function planUserCreation(
   acls: readonly Acl[],
   author: Author,
 ): Promise<Plan> {
-  const rights = acls.length === 0 ? null : await planAclCreation(client, acls, author)
+  const permissions = acls.length === 0 ? null : await planAclCreation(client, acls, author)
   const all = await aclsIfAny(client)
   const inherited = all?.filter(({ principal }) => principal === `User:${name}`) ?? []
   return {
-    lines: [`Would create user '${name}'`, ...(rights?.lines ?? [])],
+    lines: [`Would create user '${name}'`, ...(permissions?.lines ?? [])],
     warnings: [
       ...((await isSuperUser(client, name))
         ? [`User:${name} is in super.users: it may do everything`]
         : []),
       ...aclTexts(inherited).map((it) => `The new user also gets this earlier ACL: ${it}`),
-      ...(rights?.warnings ?? []),
+      ...(permissions?.warnings ?? []),
     ],
   }
 }

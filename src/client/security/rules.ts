@@ -47,7 +47,7 @@ export interface AclRule {
 }
 
 /** What a service does. A name that ends in `*` is a prefix, and `*` alone means all. */
-export interface ServiceRights {
+export interface ServicePermissions {
   readonly produce: readonly string[]
   readonly consume: readonly string[]
   /** Without any, a service that consumes gets the group that has its name. */
@@ -83,8 +83,8 @@ export function aclsOf(rule: AclRule): Acl[] {
 }
 
 /** The ACLs that a user needs for this work, from any address. */
-export function serviceAcls(user: string, rights: ServiceRights): Acl[] {
-  const { produce, consume, groups, transactionalIds } = rights
+export function serviceAcls(user: string, permissions: ServicePermissions): Acl[] {
+  const { produce, consume, groups, transactionalIds } = permissions
   const grantees = [{ permission: 'ALLOW', principal: `User:${user}`, host: WILDCARD }] as const
   const named = (type: ResourceType, names: readonly string[]): Resource[] =>
     names.map((name) => {
@@ -100,7 +100,9 @@ export function serviceAcls(user: string, rights: ServiceRights): Acl[] {
     ...as('consumer', named('TOPIC', consume), named('GROUP', groups), ownGroup),
   ]
   if (user === WILDCARD && acls.length > 0)
-    throw new ArgumentError(`Cannot give rights to user '*': in an ACL, ${ANY_USER} is everybody`)
+    throw new ArgumentError(
+      `Cannot give permissions to user '*': in an ACL, ${ANY_USER} is everybody`,
+    )
   checkCanMatch(acls)
   return [...new Map(acls.map((acl) => [formatAcl(acl), acl])).values()]
 }

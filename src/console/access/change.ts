@@ -22,12 +22,12 @@ export function authorOf({ cluster }: Context): Caller | null {
 }
 
 /** Names the missing permission in a refusal, because Kafka's error does not. */
-export async function needing<T>(right: string, answer: Promise<T>): Promise<T> {
+export async function needing<T>(permission: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer
   } catch (error) {
     if (error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED'))
-      error.message += `. You need ${right}`
+      error.message += `. You need ${permission}`
     throw error
   }
 }

@@ -103,8 +103,8 @@ export const abortTransaction: PlannedChange<'abortTransaction'> = {
     warnings: [],
   }),
   async run({ client }, { id, sinceMs }) {
-    const right = 'WRITE on the transactional id'
-    const { producerId } = await needing(right, txn.abortTransaction(client, id, sinceMs))
+    const permission = 'WRITE on the transactional id'
+    const { producerId } = await needing(permission, txn.abortTransaction(client, id, sinceMs))
     return { done: `Aborted the transaction of '${id}', and fenced producer ${producerId}` }
   },
 }

@@ -28,7 +28,7 @@ import {
 } from '../../client/security/index.ts'
 import type { Credential } from '../../client/security/index.ts'
 import type { Acl } from '../../security/acls/index.ts'
-import type { AccessDone, RightsForm, Views } from '../contract/index.ts'
+import type { AccessDone, PermissionsForm, Views } from '../contract/index.ts'
 import { after, BadRequest, firstOf, inOrder, listQuery, matches } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { ALTER_CLUSTER, authorOf, listOf, needing } from './change.ts'
@@ -67,7 +67,7 @@ export const users: Endpoint<Views['users']> = {
 const name = v.pipe(v.string(), v.nonEmpty('wanted the name of a user'))
 /** The messages replace those that would quote the value. */
 const password = v.pipe(v.string('wanted a text'), v.regex(/^[^\r\n]*$/, 'wanted one line'))
-const rights = {
+const permissions = {
   name,
   produce: v.string(),
   consume: v.string(),
@@ -76,7 +76,7 @@ const rights = {
 }
 
 export const createUser: PlannedChange<'createUser'> = {
-  query: v.object({ ...rights, password }),
+  query: v.object({ ...permissions, password }),
   async plan(context, form) {
     await newCredentials(context.client, form.name)
     return planUserCreation(context.client, form.name, aclsOf(form), authorOf(context))
@@ -91,7 +91,7 @@ export const createUser: PlannedChange<'createUser'> = {
 }
 
 export const grant: PlannedChange<'grant'> = {
-  query: v.object(rights),
+  query: v.object(permissions),
   plan: (context, form) => planAclCreation(context.client, someAclsOf(form), authorOf(context)),
   async run({ client }, form) {
     const acls = someAclsOf(form)
@@ -153,7 +153,7 @@ async function store(
   return { done: stored.problem === null ? done : `${done}. ${stored.problem}`, secrets }
 }
 
-function aclsOf(form: RightsForm): Acl[] {
+function aclsOf(form: PermissionsForm): Acl[] {
   return serviceAcls(form.name, {
     produce: listOf(form.produce),
     consume: listOf(form.consume),
@@ -162,7 +162,7 @@ function aclsOf(form: RightsForm): Acl[] {
   })
 }
 
-function someAclsOf(form: RightsForm): Acl[] {
+function someAclsOf(form: PermissionsForm): Acl[] {
   const acls = aclsOf(form)
   if (acls.length > 0) return acls
   throw new BadRequest('Name a topic, a group or a transactional id')

@@ -20,8 +20,8 @@ export interface AccessViews {
 /** The form of each change. */
 export interface AccessForms {
   /** An empty password means a random one. */
-  createUser: RightsForm & { password: string }
-  grant: RightsForm
+  createUser: PermissionsForm & { password: string }
+  grant: PermissionsForm
   setPassword: { name: string; password: string }
   deleteUser: { name: string }
   addAcls: AclForm
@@ -66,7 +66,7 @@ export interface UserRow {
 }
 
 /** All but `name` are lists, separated by commas. A name that ends in `*` is a prefix. */
-export type RightsForm = Record<
+export type PermissionsForm = Record<
   'name' | 'produce' | 'consume' | 'groups' | 'transactionalIds',
   string
 >

@@ -29,7 +29,7 @@ export const replicas: Endpoint<Views['replicas']> = {
     const facts = await topicFacts(context.client, topic)
     if (!hasSettings(facts)) {
       throw new BadRequest(
-        `Cannot judge the replicas of ${topic}: that needs the right DESCRIBE_CONFIGS on it`,
+        `Cannot judge the replicas of ${topic}: that needs the permission DESCRIBE_CONFIGS on it`,
       )
     }
     const nodes = await context.cluster.nodes.get()

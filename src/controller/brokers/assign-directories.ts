@@ -9,7 +9,7 @@
  */
 import { partitionKey } from '../../base/index.ts'
 import {
-  asideCauseOfDirectory,
+  diskFaultOfDirectory,
   blocksCatchingUp,
   directoryIds,
   hasDirectory,
@@ -127,7 +127,7 @@ function isAllowed(
   partition: PartitionImage,
   minInSyncReplicas: number,
 ): boolean {
-  const cause = asideCauseOfDirectory(id)
+  const cause = diskFaultOfDirectory(id)
   if (cause === null) return true
   const { isr, leader, replicas, directories } = partition
   const current = directories[replicas.indexOf(brokerId)]
@@ -135,7 +135,7 @@ function isAllowed(
   const mayReplace =
     isDirectoryOnline(cluster, partition, brokerId) &&
     (isr.includes(brokerId) || current !== directoryIds.UNASSIGNED)
-  if (leader < 0 || !(mayReplace || asideCauseOfDirectory(current) !== null)) return false
+  if (leader < 0 || !(mayReplace || diskFaultOfDirectory(current) !== null)) return false
   const others = isr.filter((other) => other !== brokerId)
   // If the others are dead, this log may be the only one that is left. A full disk is reported only
   // once, so it cannot wait until a new controller has heard from them.
@@ -154,7 +154,7 @@ function handsOver(
   const canLead = (other: number): boolean =>
     isAlive(other) && cluster.isActive(other) && isDirectoryOnline(cluster, partition, other)
   return (
-    asideCauseOfDirectory(id) === 'hanging' &&
+    diskFaultOfDirectory(id) === 'hanging' &&
     blocksCatchingUp(partition, brokerId, minInSyncReplicas) &&
     partition.isr.every((other) => other === brokerId || canLead(other))
   )

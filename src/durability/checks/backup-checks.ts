@@ -49,7 +49,7 @@ function notRestorable({ archiverId, condition, troubles }: ArchiverReport): Fin
       check: 'backup-unconfirmed',
       severity: 'warning',
       problem: 'The archiver cannot confirm that the newest point is still in the store',
-      advice: 'Mend the cause; the archiver then looks again by itself',
+      advice: 'Fix the cause; the archiver then looks again by itself',
     })
   }
   return findingOf(evidence, {
@@ -82,7 +82,7 @@ function oldPoint(
           ? `The archiver knows no point to restore, after ${formatAgo(ageMs)}`
           : `The backup is ${formatAgo(ageMs)} old: the loss of all disks would take what was written since`,
       advice:
-        "Mend the cause; the archiver then catches up by itself. 'highwater backup status' shows how far it is",
+        "Fix the cause; the archiver then catches up by itself. 'highwater backup status' shows how far it is",
     },
   )
 }

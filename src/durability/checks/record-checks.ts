@@ -101,7 +101,7 @@ function fromTheFuture({ newestMs, nowMs }: ClusterFacts): Finding[] {
       problem:
         'These partitions hold records with times to come: retention.ms keeps them, and all behind them, until it has passed since then',
       advice:
-        "Remove them when they are no longer needed: 'highwater topic trim', or retention.bytes; mend the producer's clock, and lower message.timestamp.after.max.ms",
+        "Remove them when they are no longer needed: 'highwater topic trim', or retention.bytes; fix the producer's clock, and lower message.timestamp.after.max.ms",
     },
   )
 }

@@ -3,7 +3,7 @@
  * set because of their disk. Pure.
  */
 import { manualPage, stalledCommitsText } from '../../base/index.ts'
-import { sickDiskText, steppedAsideText } from '../../client/admin/index.ts'
+import { degradedDiskText, handedOverText } from '../../client/admin/index.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -11,7 +11,7 @@ import type { Finding } from './finding.ts'
 export function checkStalls({ stalls }: ClusterFacts): Finding[] {
   const page = manualPage('docs/operations/disks.md', 'A slow or hanging disk')
   return [
-    ...findingOf(stalls.hangingDisks.map(sickDiskText), {
+    ...findingOf(stalls.hangingDisks.map(degradedDiskText), {
       check: 'disk-hanging',
       severity: 'critical',
       problem: 'A disk does not answer: what only it holds cannot be written',
@@ -24,13 +24,13 @@ export function checkStalls({ stalls }: ClusterFacts): Finding[] {
       advice:
         'Look at the disk and the network of the broker that they wait for, and bring back the replicas that are out of sync',
     }),
-    ...findingOf(stalls.steppedAside.map(steppedAsideText), {
+    ...findingOf(stalls.steppedAside.map(handedOverText), {
       check: 'stepped-aside',
       severity: 'warning',
       problem: 'Replicas have left the in-sync sets, because their disk held up the others',
-      advice: `Mend or replace the disk. They come back by themselves once it has worked for a while (${page})`,
+      advice: `Fix or replace the disk. They come back by themselves once it has worked for a while (${page})`,
     }),
-    ...findingOf(stalls.slowDisks.map(sickDiskText), {
+    ...findingOf(stalls.slowDisks.map(degradedDiskText), {
       check: 'disk-slow',
       severity: 'note',
       problem: 'A disk is slow now, and so are the writes that wait for it',

@@ -16,7 +16,7 @@ export interface ReadOnlyOptions extends Omit<OpenLogOptions, 'readOnly'> {
   readonly readOnly: true
   /**
    * With false, it also shows records that a power cut can still take back. By default it fsyncs
-   * them first, which on Windows needs the right to write their files.
+   * them first, which on Windows needs the permission to write their files.
    */
   readonly durable?: boolean | undefined
 }

@@ -46,13 +46,13 @@ interface Case {
   readonly path: string
   readonly advice: string
   /** The new schema after its author has followed the advice. */
-  readonly mended: string
+  readonly fixed: string
 }
 
 /** For a field that changes its type. The advice is followed to the letter. */
 function retyped(old: string, next: string, kind: string, added: string): Case {
   const advice = `Keep \`${old}\`, and add \`${added}\`, since the number 2 is free.`
-  return { old, next, backward: kind, forward: kind, path: 'Order.a', advice, mended: old + added }
+  return { old, next, backward: kind, forward: kind, path: 'Order.a', advice, fixed: old + added }
 }
 
 test.each<Case>([
@@ -100,7 +100,7 @@ test.each<Case>([
     forward: 'FIELD_NUMERIC_LABEL_CHANGED',
     path: 'Order.a',
     advice: 'Keep `optional int32 a = 1;`.',
-    mended: 'optional int32 a = 1;',
+    fixed: 'optional int32 a = 1;',
   },
   {
     old: 'oneof o { int32 a = 1; }',
@@ -109,7 +109,7 @@ test.each<Case>([
     forward: 'FIELD_SCALAR_KIND_CHANGED',
     path: 'Order.a',
     advice: 'Keep `int32 a = 1;`, and add `optional string a_v2 = 2;` outside the oneof o',
-    mended: 'oneof o { int32 a = 1; } optional string a_v2 = 2;',
+    fixed: 'oneof o { int32 a = 1; } optional string a_v2 = 2;',
   },
   {
     old: '',
@@ -118,7 +118,7 @@ test.each<Case>([
     forward: 'REQUIRED_FIELD_REMOVED',
     path: 'Order.a',
     advice: 'Declare it as `optional A a = 1;`.',
-    mended: 'optional A a = 1;',
+    fixed: 'optional A a = 1;',
   },
   {
     old: 'required A a = 1;',
@@ -127,7 +127,7 @@ test.each<Case>([
     forward: 'REQUIRED_FIELD_ADDED',
     path: 'Order.a',
     advice: 'Keep `required A a = 1;`.',
-    mended: 'required A a = 1;',
+    fixed: 'required A a = 1;',
   },
   {
     old: 'message Line {}',
@@ -135,7 +135,7 @@ test.each<Case>([
     backward: 'MESSAGE_REMOVED',
     path: 'Order.Line',
     advice: 'Keep the message Order.Line as it was.',
-    mended: 'message Line { option deprecated = true; }',
+    fixed: 'message Line { option deprecated = true; }',
   },
   {
     old: 'oneof o { A a = 1; B b = 2; }',
@@ -143,7 +143,7 @@ test.each<Case>([
     backward: 'ONEOF_FIELD_REMOVED',
     path: 'Order.b',
     advice: 'Keep `B b = 2;` in the oneof p.',
-    mended: 'oneof p { A a = 1; B b = 2 [deprecated = true]; }',
+    fixed: 'oneof p { A a = 1; B b = 2 [deprecated = true]; }',
   },
   {
     old: 'oneof o { A a = 1; }',
@@ -151,7 +151,7 @@ test.each<Case>([
     forward: 'ONEOF_FIELD_REMOVED',
     path: 'Order.b',
     advice: 'Declare `optional B b = 2;` outside the oneof o.',
-    mended: 'oneof o { A a = 1; } optional B b = 2;',
+    fixed: 'oneof o { A a = 1; } optional B b = 2;',
   },
   {
     old: 'optional A a = 1; optional B b = 2;',
@@ -159,7 +159,7 @@ test.each<Case>([
     backward: 'MULTIPLE_FIELDS_MOVED_TO_ONEOF',
     path: 'Order.o',
     advice: 'Leave b outside the oneof o',
-    mended: 'oneof o { A a = 1; } optional B b = 2;',
+    fixed: 'oneof o { A a = 1; } optional B b = 2;',
   },
   {
     old: 'optional A a = 1; oneof o { B b = 2; }',
@@ -167,7 +167,7 @@ test.each<Case>([
     backward: 'FIELD_MOVED_TO_EXISTING_ONEOF',
     path: 'Order.o',
     advice: 'Leave a outside the oneof o',
-    mended: 'optional A a = 1; oneof o { B b = 2; }',
+    fixed: 'optional A a = 1; oneof o { B b = 2; }',
   },
   {
     old: 'oneof o { A a = 1; B b = 2; }',
@@ -175,7 +175,7 @@ test.each<Case>([
     forward: 'MULTIPLE_FIELDS_MOVED_TO_ONEOF',
     path: 'Order.o',
     advice: 'Keep a, b together in the oneof o.',
-    mended: 'oneof o { A a = 1; B b = 2; }',
+    fixed: 'oneof o { A a = 1; B b = 2; }',
   },
   {
     old: 'optional group G = 1 { required A a = 1; }',
@@ -184,16 +184,16 @@ test.each<Case>([
     forward: 'REQUIRED_FIELD_ADDED',
     path: 'Order.G.a',
     advice: 'Keep `required A a = 1;`.',
-    mended: 'optional group G = 1 { required A a = 1; }',
+    fixed: 'optional group G = 1 { required A a = 1; }',
   },
 ])(
   '$old may not become $next, and the advice passes',
-  ({ old, next, path, advice, mended, ...kinds }) => {
+  ({ old, next, path, advice, fixed, ...kinds }) => {
     for (const direction of DIRECTIONS) {
       const kind = kinds[direction]
       const expected = kind ? [{ kind, path, advice: expect.stringContaining(advice) }] : []
       expect(compare(order(next), order(old), direction)).toMatchObject(expected)
-      expect(compare(order(mended), order(old), direction)).toEqual([])
+      expect(compare(order(fixed), order(old), direction)).toEqual([])
     }
   },
 )

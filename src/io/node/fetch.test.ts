@@ -12,7 +12,7 @@ function serve(request: IncomingMessage, response: ServerResponse): void {
   const { url, method, headers, socket } = request
   const redirect = (status: number, location: string) =>
     response.writeHead(status, { location }).end()
-  if (url === '/refused') response.writeHead(403).end('{"error":"no right"}')
+  if (url === '/refused') response.writeHead(403).end('{"error":"no permission"}')
   else if (url === '/proxy') response.writeHead(502).end('<html>')
   else if (url === '/half') response.write('[1')
   else if (url === '/cut') response.write('1', () => response.destroy())
@@ -50,7 +50,7 @@ describe('fetchJson', () => {
   test('gives the status and the reason of a refusal', async () => {
     await expect(fetchJson(`${origin}/refused`, 30_000)).rejects.toMatchObject({
       status: 403,
-      message: 'it answered with status 403 (no right)',
+      message: 'it answered with status 403 (no permission)',
     })
     await expect(fetchJson(`${origin}/proxy`, 30_000)).rejects.toThrow(/status 502$/)
   })

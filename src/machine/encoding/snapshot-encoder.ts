@@ -116,7 +116,7 @@ export class SnapshotEncoder {
       return yield* rules.encodeInSteps(state, true)
     } catch (error) {
       const format = rules.mayHoldInstances ? ' or the stateFormat' : ''
-      const step = `Leave this version as it is, and mend the state in the migrate${format} of a new version`
+      const step = `Leave this version as it is, and fix the state in the migrate${format} of a new version`
       throw definition.builtIn ? error : withStep(error, step)
     }
   }

@@ -11,7 +11,7 @@ const src = join(import.meta.dirname, '..', '..')
 /** Files that only declare, check or pass on keys. A mention there does not count as a use. */
 const DECLARATIONS =
   /configs\/(broker|topic)\/|configs\/(checks\/)?(broker-relations|synonyms|topic-settings|topic-check|without-effect)\.ts$|\.(test|fixture|suite)\.ts$/
-/** Rooms that ask a cluster for its settings, or configure one. They do not obey a key. */
+/** Modules that ask a cluster for its settings, or configure one. They do not obey a key. */
 const TOOLS = /^(cli|client|console|durability|testing)\/|\/risks\//
 const code = globSync('**/*.ts', { cwd: src })
   .map((path) => path.replaceAll('\\', '/'))

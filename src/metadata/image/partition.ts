@@ -80,9 +80,9 @@ export const directoryIds = {
 } as const
 
 /** The disk problem for which a replica has left the ISR, so as not to delay the other replicas. */
-export type AsideCause = 'full' | 'hanging' | 'slow'
+export type ReplicaDiskFault = 'full' | 'hanging' | 'slow'
 
-const ASIDE_CAUSES = new Map<Uuid | undefined, AsideCause>([
+const DISK_FAULTS = new Map<Uuid | undefined, ReplicaDiskFault>([
   [directoryIds.FULL, 'full'],
   [directoryIds.HANGING, 'hanging'],
   [directoryIds.SLOW, 'slow'],
@@ -92,22 +92,22 @@ const ASIDE_CAUSES = new Map<Uuid | undefined, AsideCause>([
  * Null unless the broker's replica has left the ISR because of its disk. `full` shows only while it
  * leaves the ISR.
  */
-export function asideCauseOf(
+export function diskFaultOf(
   { replicas, directories }: Pick<PartitionImage, 'replicas' | 'directories'>,
   brokerId: number,
-): AsideCause | null {
-  return asideCauseOfDirectory(directories[replicas.indexOf(brokerId)])
+): ReplicaDiskFault | null {
+  return diskFaultOfDirectory(directories[replicas.indexOf(brokerId)])
 }
 
-export function asideCauseOfDirectory(directoryId: Uuid | undefined): AsideCause | null {
-  return ASIDE_CAUSES.get(directoryId) ?? null
+export function diskFaultOfDirectory(directoryId: Uuid | undefined): ReplicaDiskFault | null {
+  return DISK_FAULTS.get(directoryId) ?? null
 }
 
 /**
  * How many replicas must stay in sync when a replica leaves the ISR because of its disk. A disk
  * that is merely slow does not justify running on a single copy.
  */
-export function replicasToRemain(cause: AsideCause, minInsyncReplicas: number): number {
+export function replicasToRemain(cause: ReplicaDiskFault, minInsyncReplicas: number): number {
   return Math.max(minInsyncReplicas, cause === 'slow' ? 2 : 1)
 }
 

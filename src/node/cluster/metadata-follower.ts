@@ -19,7 +19,7 @@ import type { Partitions } from '../../replication/index.ts'
 import { reportChange } from '../reports/cluster-events.ts'
 import { reportIneffectiveSettings } from '../reports/ineffective-settings.ts'
 
-/** The rooms that act on changed metadata. */
+/** The modules that act on changed metadata. */
 export interface Subscribers {
   readonly partitions: Partitions
   readonly coordinators: readonly AnyCoordinator[]

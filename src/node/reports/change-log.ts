@@ -168,7 +168,7 @@ export class ChangeLog {
     this.#io.telemetry.log('info', `change.${kind}`, sentences.join('. '), {
       action,
       resourceType,
-      // Rights are checked against this name, and a shortened one may have other ACLs.
+      // Permissions are checked against this name, and a shortened one may have other ACLs.
       resource: resource !== null && resource.length <= TEXT_LENGTH_MAX ? resource : undefined,
       principal: by === null ? undefined : shortened(by.session.principal),
       clientId: by === null ? undefined : shortened(by.clientId ?? ''),

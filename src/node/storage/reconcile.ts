@@ -121,7 +121,7 @@ export function reportStrays({ io, logs }: NodeCore): void {
 function reportLostReplicas({ io, logs, metadata, identity }: NodeCore): void {
   // A failed log dir has been reported, and may be the one that holds them.
   if (logs.dirs.some(({ failure }) => failure !== null)) return
-  // A replica that a full or sick disk has kept from being created has lost nothing.
+  // A replica that a full or degraded disk has kept from being created has lost nothing.
   const { MIGRATING, UNASSIGNED, FULL, HANGING, SLOW } = directoryIds
   const usable = new Set<Uuid | null>([MIGRATING, UNASSIGNED, FULL, HANGING, SLOW])
   for (const { directoryId } of logs.dirs) usable.add(directoryId)

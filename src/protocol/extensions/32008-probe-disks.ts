@@ -20,7 +20,7 @@ export const ProbeDisksResponse = message(
       holdsMetadata: bool,
       flushMs: int32,
       longestWaitMs: int32,
-      isSick: bool,
+      isDegraded: bool,
       recentProbeMs: field(int32, { tag: 0, default: -1 }),
     }),
   },

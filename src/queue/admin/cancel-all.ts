@@ -4,7 +4,7 @@
  * clear-marked.ts, and workers finish it if the caller does not.
  */
 import { partitionName, present } from '../../base/index.ts'
-import { checkTopicRights } from '../../client/admin/index.ts'
+import { checkTopicPermissions } from '../../client/admin/index.ts'
 import { KafkaError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
@@ -34,7 +34,7 @@ export async function cancelAll(client: ClusterClient, shared: SharedState): Pro
   await shared.commit('advance', { checksAllJobs: true, positions: marks.map(positionOf.mark) })
   await withRetries(client, () => settleMarkedJobs(client, shared))
   try {
-    await checkTopicRights(client, 'delete its records', [name, delayed], ['DELETE'])
+    await checkTopicPermissions(client, 'delete its records', [name, delayed], ['DELETE'])
     await deleteMarkedRecords(client, shared)
   } catch (error) {
     // The jobs are cancelled, and a worker deletes their records.
@@ -46,7 +46,7 @@ export async function cancelAll(client: ClusterClient, shared: SharedState): Pro
 /** The checks that come before any change. Throws QueueError and the client's errors. */
 export async function checkMayCancelAll(client: ClusterClient, shared: SharedState): Promise<void> {
   const { name, delayed } = shared.layout
-  await checkTopicRights(client, actionOn(name), [name, delayed], ['READ'])
+  await checkTopicPermissions(client, actionOn(name), [name, delayed], ['READ'])
   await refuseOtherClients(client, shared)
 }
 

@@ -4,7 +4,12 @@
  * a handler copies them, and follows the same rules as any worker, so an interruption loses no job.
  */
 import { partitionName } from '../../base/index.ts'
-import { checkTopicRights, deletesRecords, eraseTopics, trim } from '../../client/admin/index.ts'
+import {
+  checkTopicPermissions,
+  deletesRecords,
+  eraseTopics,
+  trim,
+} from '../../client/admin/index.ts'
 import type { Cut } from '../../client/admin/index.ts'
 import { checkError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -64,12 +69,15 @@ class QueueErasure {
     const client = this.#client
     const history = await withRetries(client, () => this.#planHistory())
     if (!(await withRetries(client, () => shared.refresh())))
-      throw this.#error('NOT_ALLOWED', `that needs the rights on '${state}' and '${state}.meta'`)
+      throw this.#error(
+        'NOT_ALLOWED',
+        `that needs the permissions on '${state}' and '${state}.meta'`,
+      )
     await shared.needRows(`erase queue '${name}'`)
     const hasState = shared.current !== null
     const topics = [name, delayed, dead, ...history.map(({ topic }) => topic)]
     const stateTopics = hasState ? [state, `${state}.meta`] : []
-    await checkTopicRights(
+    await checkTopicPermissions(
       client,
       'delete its records',
       [...new Set(topics), ...stateTopics],
@@ -128,7 +136,7 @@ class QueueErasure {
     }
     throw this.#error(
       'UNAVAILABLE',
-      'a worker keeps copying cancelled jobs. It may lack the rights on the shared state',
+      'a worker keeps copying cancelled jobs. It may lack the permissions on the shared state',
     )
   }
 
@@ -194,7 +202,7 @@ class QueueErasure {
         if (client.nowMs() - progress.atMs <= waitMs) continue
         const job = `the job at offset ${first.unfinishedFrom} of ${partitionName(first)}`
         const cause = isDelayed(first)
-          ? 'A worker may lack the rights on the shared state'
+          ? 'A worker may lack the permissions on the shared state'
           : 'It may still be running'
         throw this.#error('UNAVAILABLE', `${job} has not moved for ${waitMs} ms. ${cause}`)
       }

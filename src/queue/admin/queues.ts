@@ -1,8 +1,8 @@
 /** Lists and deletes queues. A `QueueLayout` holds the names of one queue's topics and groups. */
 import {
   alterConfigs,
-  checkGroupRight,
-  checkTopicRights,
+  checkGroupPermission,
+  checkTopicPermissions,
   deleteGroup,
   deleteTopics,
   describeConfigsAt,
@@ -91,8 +91,8 @@ export async function planQueueDeletion(
   const groups = await findEmptyGroupsOrThrow(client, layout)
   const topics = owner.topics.map(({ topic }) => topic)
   const action = `delete queue '${layout.name}'`
-  await checkTopicRights(client, action, topics, ['DELETE'])
-  for (const group of groups) await checkGroupRight(client, action, group, 'DELETE')
+  await checkTopicPermissions(client, action, topics, ['DELETE'])
+  for (const group of groups) await checkGroupPermission(client, action, group, 'DELETE')
   await resetGroupConfigs(client, layout.name, { validateOnly: true })
   return { layout, topics, isWhole: owner.isWhole }
 }

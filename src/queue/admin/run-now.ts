@@ -5,7 +5,7 @@
  * requested job leave the level too, and are written to a level for the rest of their delay.
  */
 import { partitionName, present, slices } from '../../base/index.ts'
-import { checkTopicRights, findGroup } from '../../client/admin/index.ts'
+import { checkTopicPermissions, findGroup } from '../../client/admin/index.ts'
 import { withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { within } from '../../io/index.ts'
@@ -142,7 +142,7 @@ export class EarlyRun {
         .reduce((sum, { from }) => sum + from, 0)
       if (passedCount !== progress.passedCount) progress = { passedCount, atMs: client.nowMs() }
       if (client.nowMs() - progress.atMs > STALL_MS) {
-        const reason = `no worker has moved it for ${STALL_MS} ms. One may lack the rights on the shared state`
+        const reason = `no worker has moved it for ${STALL_MS} ms. One may lack the permissions on the shared state`
         throw this.#error(reason)
       }
     }
@@ -156,7 +156,12 @@ export class EarlyRun {
     if (group !== null && group.members.length > 0) return
     const action = `move the delayed jobs of queue '${layout.name}', which has no worker`
     const limits = await withRetries(client, async () => {
-      await checkTopicRights(client, action, [layout.name, layout.delayed], ['WRITE', 'DELETE'])
+      await checkTopicPermissions(
+        client,
+        action,
+        [layout.name, layout.delayed],
+        ['WRITE', 'DELETE'],
+      )
       return readSizeLimits(client, layout)
     })
     const stop = new AbortController()

@@ -72,20 +72,20 @@ it.each(['is done', 'is retried too'])(
   (newest) =>
     inWorld(async (world) => {
       const queue = await world.open<string>('q', HISTORY)
-      let isMended = false
+      let isFixed = false
       queue.work(async ({ value }) => {
         await world.sleep(200)
-        if (isMended || value === 'is done') return value
+        if (isFixed || value === 'is done') return value
         throw new FinalError('no')
       })
       for (const value of ['earlier', newest]) {
         await queue.add(value, REUSED)
         await queue.idle()
       }
-      for (isMended of [false, true]) {
+      for (isFixed of [false, true]) {
         await queue.retryDeadLetters()
         const answer = await queue.result('id').catch(({ code }: { code: string }) => code)
-        expect(answer).toBe(isMended || newest === 'is done' ? newest : 'JOB_DEAD')
+        expect(answer).toBe(isFixed || newest === 'is done' ? newest : 'JOB_DEAD')
       }
     })(),
 )

@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { ask, grant } from '../../../test/harness/rights/requests.ts'
+import { ask, grant } from '../../../test/harness/permissions/requests.ts'
 import { patternTypes } from '../../metadata/index.ts'
 import { ProduceRequest } from '../../protocol/index.ts'
 import { NodeConnection } from '../../rpc/index.ts'
@@ -73,13 +73,13 @@ it(
   'a program that may only read gets right answers before the migration',
   inWorld(async (world) => {
     await oldQueue(world)
-    const rights = [
+    const permissions = [
       'READ TOPIC',
       'DESCRIBE_CONFIGS TOPIC',
       'DESCRIBE GROUP',
       'DESCRIBE_CONFIGS GROUP',
     ]
-    const creations = rights.flatMap((it) =>
+    const creations = permissions.flatMap((it) =>
       ['q', 'dlq.q'].map((resourceName) =>
         grant('alice', it, { resourceName, resourcePatternType: patternTypes.PREFIXED }),
       ),

@@ -197,7 +197,7 @@ export function onLeaderDiskFull(context: StepContext): void {
   const isSamePeriod = nowMs - lastMs <= FULL_DISK_PAUSE_TIMEOUTS * timeoutMs
   const fullDisk = { sinceMs: isSamePeriod ? sinceMs : nowMs, lastMs: nowMs }
   context.setRole('leader', { fullDisk })
-  if (nowMs - fullDisk.sinceMs >= timeoutMs) stepAside(context)
+  if (nowMs - fullDisk.sinceMs >= timeoutMs) handOverLeadership(context)
 }
 
 /**
@@ -207,7 +207,7 @@ export function onLeaderDiskFull(context: StepContext): void {
  * @param isUnreadable the leader cannot read its log. A voter that is behind can then catch up only
  *   from another leader, so it counts too.
  */
-export function stepAside(
+export function handOverLeadership(
   context: StepContext,
   voterIds?: readonly number[],
   isUnreadable = false,

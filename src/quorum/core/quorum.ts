@@ -45,7 +45,7 @@ import {
   onBeginEpochAnswered,
   onFetchAsked,
   onLeaderDiskFull,
-  stepAside,
+  handOverLeadership,
   tickLeader,
   wakeFetches,
 } from './leader.ts'
@@ -150,8 +150,8 @@ function dispatch(context: StepContext, event: QuorumEvent): void {
       return onLeaderDiskFull(context)
     case 'keepAlive':
       return keepAlive(context)
-    case 'stepAside':
-      return stepAside(context, event.voterIds, event.isUnreadable)
+    case 'handOverLeadership':
+      return handOverLeadership(context, event.voterIds, event.isUnreadable)
     case 'snapshotWritten':
       return context.set({ log: withSnapshot(context.state.log, event.id) })
     case 'logStartMoved':

@@ -337,7 +337,7 @@ export type QuorumEvent =
   | { readonly kind: 'keepAlive' }
   /** The leader's disk hangs or is slow, and those of these voters are much better. */
   | {
-      readonly kind: 'stepAside'
+      readonly kind: 'handOverLeadership'
       readonly voterIds: readonly number[]
       readonly isUnreadable: boolean
     }

@@ -6,11 +6,11 @@ import type { Version } from '../store/records.ts'
 import type { RegistryState } from '../store/state.ts'
 import type { Basis, Decision } from '../store/store-driver.ts'
 import { plainSubject } from './input.ts'
-import type { Rights } from './rights.ts'
+import type { Permissions } from './permissions.ts'
 
 export interface Call {
   readonly clusterId: string
-  readonly rights: Rights
+  readonly permissions: Permissions
   readonly examiner: Examiner
   readonly query: URLSearchParams
   /** The value of `:name` in the route's path. */
@@ -61,13 +61,13 @@ export function page<T>({ query }: Call, items: readonly T[]): T[] {
   return items.slice(offset, limit === 0 ? undefined : offset + limit)
 }
 
-/** The subject in the path, or the one that it is an alias of. The caller needs the right on both. */
+/** The subject in the path, or the one that it is an alias of. The caller needs the permission on both. */
 export async function subjectOf(call: Call, operation: Operation) {
   const named = plainSubject(call.param('subject'))
-  call.rights.need(operation, named)
+  call.permissions.need(operation, named)
   const state = await call.current()
   const subject = state.configs.get(named)?.alias || named
-  if (subject !== named) call.rights.need(operation, subject)
+  if (subject !== named) call.permissions.need(operation, subject)
   return { state, subject }
 }
 

@@ -55,7 +55,7 @@ export const schemaRoutes: Routes = {
 
   async 'GET /schemas/guids/:guid/ids'(call) {
     const holders = byGuid(call).in(await call.current())
-    const ids = holders.filter(({ subject }) => call.rights.sees(subject)).map(({ id }) => id)
+    const ids = holders.filter(({ subject }) => call.permissions.sees(subject)).map(({ id }) => id)
     return Array.from(new Set(ids), (id) => ({ context: '.', id }))
   },
 }
@@ -64,7 +64,7 @@ export const schemaRoutes: Routes = {
 function aliasesOf(call: Call, { configs }: RegistryState): Map<string, string[]> {
   const names = visibleSubjects(call, configs.keys())
   const bySubject = Map.groupBy(names, (name) => configs.get(name)?.alias ?? '')
-  return new Map([...bySubject].filter(([subject]) => subject && call.rights.sees(subject)))
+  return new Map([...bySubject].filter(([subject]) => subject && call.permissions.sees(subject)))
 }
 
 interface Search {
@@ -92,7 +92,7 @@ function findVisible(call: Call, state: RegistryState, search: Search): Version 
   const [first] = holders
   if (first === undefined) throw new RegistryRefusal('noSchema', `Schema ${search.name} not found`)
   const own = holders.filter(({ subject }) => subject === asked).toReversed()
-  const visible = [...own, ...holders].find(({ subject }) => call.rights.sees(subject))
+  const visible = [...own, ...holders].find(({ subject }) => call.permissions.sees(subject))
   if (visible !== undefined) return { ...visible, schema: first.schema }
   const message = `Cannot show schema ${search.name}: that needs DESCRIBE on the topic of one of its subjects`
   throw new RegistryRefusal('forbidden', message)
@@ -108,7 +108,8 @@ async function showSchema(call: Call, search: Search) {
   refuseParameters(call, 'searches for schema tags', 'findTags')
   const wantsMaxId = flag(call, 'fetchMaxId')
   const recent = wantsMaxId ? null : await call.recent()
-  const isKnown = recent !== null && search.in(recent).some((it) => call.rights.sees(it.subject))
+  const isKnown =
+    recent !== null && search.in(recent).some((it) => call.permissions.sees(it.subject))
   const state = isKnown ? recent : await call.current()
   const {
     subject,
@@ -129,5 +130,5 @@ async function usersOf(call: Call): Promise<Version[]> {
   return search
     .in(state)
     .filter(isListed(call))
-    .filter((it) => call.rights.sees(it.subject))
+    .filter((it) => call.permissions.sees(it.subject))
 }

@@ -21,7 +21,7 @@ import { BareText } from './call.ts'
 import { Door } from './door.ts'
 import type { DoorOptions } from './door.ts'
 import { readJson } from './input.ts'
-import { Rights } from './rights.ts'
+import { Permissions } from './permissions.ts'
 import { findRoute } from './router.ts'
 
 /** What the registry needs of the broker that serves it. */
@@ -107,11 +107,13 @@ export class Registry {
     const { answer, param } = findRoute(request.method, path)
     const deadlineMs = io.clock.monotonicMs() + REQUEST_MS
     const visit = this.#store.visit(deadlineMs)
-    const rights = new Rights(visitor)
+    const permissions = new Permissions(visitor)
     return answer({
       clusterId: cluster.id,
-      rights,
-      examiner: new Examiner(this.#inspections, deadlineMs, (it) => rights.need('DESCRIBE', it)),
+      permissions,
+      examiner: new Examiner(this.#inspections, deadlineMs, (it) =>
+        permissions.need('DESCRIBE', it),
+      ),
       query: new URLSearchParams(query.join('?')),
       param,
       body: () => this.#readBody(request, held),

@@ -55,7 +55,7 @@ const general: Routes = {
     const mode = readMode(await call.body())
     if (subject !== null) checkSubject(subject)
     // Entering this mode may erase deleted versions, and leads to ids of the caller's choice.
-    if (mode === 'IMPORT') call.rights.need('ALTER_CONFIGS', null)
+    if (mode === 'IMPORT') call.permissions.need('ALTER_CONFIGS', null)
     return call.change((basis) => setMode(basis, subject, mode, flag(call, 'force')))
   },
 
@@ -75,6 +75,6 @@ export const settingRoutes: Routes = Object.fromEntries(
 /** The subject in the path, or null for the whole registry, whose settings every user may read. */
 function scopeOf(call: Call, operation: Operation): string | null {
   const subject = plainSubject(call.param('subject')) || null
-  if (subject !== null || operation !== 'DESCRIBE') call.rights.need(operation, subject)
+  if (subject !== null || operation !== 'DESCRIBE') call.permissions.need(operation, subject)
   return subject
 }

@@ -76,7 +76,7 @@ export const subjectRoutes: Routes = {
     if (flag(call, 'force')) throw notImplemented('forced registrations: set the level NONE')
     const submission = await submissionOf(call, subject)
     // All subjects share the ids.
-    if (submission.id !== null) call.rights.need('ALTER_CONFIGS', null)
+    if (submission.id !== null) call.permissions.need('ALTER_CONFIGS', null)
     const stored = await call.change((basis) => register(basis, call.examiner, submission))
     return formattedViewOf(call, state, stored)
   },
@@ -91,7 +91,7 @@ export const subjectRoutes: Routes = {
     const target = findVersion(state, subject, readVersion(call.param('version')), true)
     const referrers = referrersOf(state, target)
       .filter(isListed(call))
-      .filter((it) => call.rights.sees(it.subject))
+      .filter((it) => call.permissions.sees(it.subject))
     const ids = [...new Set(referrers.map(({ id }) => id))]
     return page(
       call,
@@ -125,16 +125,20 @@ export const subjectRoutes: Routes = {
 }
 
 /** Those with the query's `subjectPrefix`, in order. */
-export function visibleSubjects({ query, rights }: Call, all: Iterable<string | null>): string[] {
+export function visibleSubjects(
+  { query, permissions }: Call,
+  all: Iterable<string | null>,
+): string[] {
   const prefix = plainSubject(query.get('subjectPrefix') ?? '')
   const subjects = [...all].filter((it) => it !== null)
-  return subjects.filter((it) => it.startsWith(prefix) && rights.sees(it)).sort()
+  return subjects.filter((it) => it.startsWith(prefix) && permissions.sees(it)).sort()
 }
 
 async function submissionOf(call: Call, subject: string): Promise<Submission> {
   const submission = readSubmission(subject, await call.body(), flag(call, 'normalize'))
   // Before an error says whether they exist. The examiner checks the indirect ones.
-  for (const reference of submission.references) call.rights.need('DESCRIBE', reference.subject)
+  for (const reference of submission.references)
+    call.permissions.need('DESCRIBE', reference.subject)
   return submission
 }
 

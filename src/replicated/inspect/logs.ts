@@ -1,7 +1,7 @@
 /** Lists, describes and deletes replicated logs. All calls reject with LogError, or the client's errors. */
 import { slices } from '../../base/index.ts'
 import {
-  checkTopicRights,
+  checkTopicPermissions,
   deleteTopics,
   listOwners,
   ownerOfTopic,
@@ -129,7 +129,7 @@ export async function deleteLog(
     .filter(({ errorCode }) => errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
   for (const topic of existing) checkError(topic.errorCode, `delete topic '${topic.name}'`)
   const existingNames = existing.map((it) => it.name ?? '')
-  await checkTopicRights(client, `delete the log '${name}'`, existingNames, ['DELETE'])
+  await checkTopicPermissions(client, `delete the log '${name}'`, existingNames, ['DELETE'])
   if (!(await confirm())) return false
   // By their ids, to spare a log that was created again while the user was asked.
   for (const { name: topic, topicId } of existing) {

@@ -4,7 +4,7 @@
  */
 import { isMachineLog } from '../log.ts'
 import { assert, randomUuid } from '../../base/index.ts'
-import { checkMayCreateTopics, checkTopicRights } from '../../client/admin/index.ts'
+import { checkMayCreateTopics, checkTopicPermissions } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
@@ -46,7 +46,7 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
   return withDirectory(options, async (log) => {
     let mark = ownMark(options, clusterId, 'leaving', 'left')
     if (mark?.state === 'left') return null
-    await checkRights(options)
+    await checkPermissions(options)
     if (mark === null) {
       if (exists) throw nameTaken(options)
       await checkMayCreateTopics(client, `move the log '${name}'`, [name, `${name}.meta`])
@@ -95,8 +95,8 @@ export async function cancelMoveToCluster(options: MoveOptions): Promise<void> {
 export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
   const { client, name, io, path } = options
   const { clusterId, storage } = await openExisting(options)
-  await checkRights(options)
-  await checkTopicRights(
+  await checkPermissions(options)
+  await checkTopicPermissions(
     client,
     `stop the writers of '${name}' for a move`,
     [name],
@@ -139,7 +139,7 @@ export async function cancelMoveToDirectory(options: MoveOptions): Promise<void>
   const { move } = storage.header
   if (move?.state !== 'left') return
   if (move.path !== path) throw refusal(options, describeState(name, move))
-  await checkTopicRights(
+  await checkTopicPermissions(
     options.client,
     `cancel the move of '${name}'`,
     [`${name}.meta`],
@@ -156,9 +156,14 @@ export async function cancelMoveToDirectory(options: MoveOptions): Promise<void>
   })
 }
 
-function checkRights({ client, name }: MoveOptions): Promise<void> {
-  const rights = ['READ', 'WRITE', 'DESCRIBE_CONFIGS'] as const
-  return checkTopicRights(client, `move the log '${name}'`, [name, `${name}.meta`], rights)
+function checkPermissions({ client, name }: MoveOptions): Promise<void> {
+  const permissions = ['READ', 'WRITE', 'DESCRIBE_CONFIGS'] as const
+  return checkTopicPermissions(
+    client,
+    `move the log '${name}'`,
+    [name, `${name}.meta`],
+    permissions,
+  )
 }
 
 async function lookUp({ client, name }: MoveOptions) {

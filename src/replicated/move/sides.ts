@@ -58,7 +58,7 @@ export async function limitBatches({ records }: LogStorage, bytesMax: number): P
   const topic = { kind: 'topic', name: records.topic.name } as const
   const change = { name: 'max.message.bytes', value: String(bytesMax) }
   await records.retry(`set ${change.name} of`, async () => {
-    // A move that was refused this change must be cancelled without the right to it.
+    // A move that was refused this change must be cancelled without the permission to it.
     const isAllowed = await alterConfigs(records.client, topic, [change], false).then(
       () => true,
       (error: unknown) => {

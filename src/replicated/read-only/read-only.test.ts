@@ -1,6 +1,6 @@
 /** What only `readOnly` on a cluster has. `../interface.test.ts` has what it shares with the embedded log. */
 import { expect, test, vi } from 'vitest'
-import { ask, grant } from '../../../test/harness/rights/requests.ts'
+import { ask, grant } from '../../../test/harness/permissions/requests.ts'
 import { encodeUpgrade } from '../../machine/index.ts'
 import { inWorld } from '../../queue/queue-world.fixture.ts'
 import { FingerprintTimer } from '../../machine/index.ts'
@@ -98,12 +98,14 @@ test(
 )
 
 test(
-  'a read-only instance needs only the rights that the error names',
+  'a read-only instance needs only the permissions that the error names',
   inWorld(async (world) => {
     const list = await ReplicatedMachine.open(world.client(), 'log', LIST)
     await fill(list, 'ab')
-    const allow = async (resourceName: string, ...rights: string[]) => {
-      const creations = rights.map((right) => grant('alice', `${right} TOPIC`, { resourceName }))
+    const allow = async (resourceName: string, ...permissions: string[]) => {
+      const creations = permissions.map((permission) =>
+        grant('alice', `${permission} TOPIC`, { resourceName }),
+      )
       await ask(await world.admin(), 'CreateAcls', { creations })
       await world.sleep(1_000)
     }

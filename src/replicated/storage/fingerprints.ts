@@ -12,7 +12,7 @@ import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
-import type { CommitRight } from './commit-right.ts'
+import type { CommitPermission } from './commit-permission.ts'
 
 /** Each costs a pass over the state. */
 const CLOSED_MAX = 8
@@ -22,14 +22,14 @@ type Listed = Required<Pick<ListedFingerprint, 'listed'>> & Fingerprint
 
 export class Fingerprints {
   readonly #partition: Partition
-  readonly #right: CommitRight
+  readonly #permission: CommitPermission
   readonly #writer: Writer
   #checkedEnd = 0
   #keepsEarlier = false
   #wasFound = false
 
-  constructor(manifests: Partition, right: CommitRight) {
-    this.#right = right
+  constructor(manifests: Partition, permission: CommitPermission) {
+    this.#permission = permission
     this.#partition = manifests
     this.#writer = new Writer(manifests)
   }
@@ -84,7 +84,7 @@ export class Fingerprints {
 
   /** Like {@link write}, but by default it replaces no others. */
   async add(fingerprint: Fingerprint, checkedEnd = 0): Promise<void> {
-    await this.#right.check()
+    await this.#permission.check()
     await this.#writer.commit([{ key: String(checkedEnd), value: encodeFingerprint(fingerprint) }])
   }
 }

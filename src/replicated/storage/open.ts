@@ -15,7 +15,7 @@ import { nullIfFailed, prefetch, syncAndPrefetch } from '../partition/prefetch.t
 import { initProducer } from '../partition/sender.ts'
 import { sync, syncOnce } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
-import { CommitRight, lacksWrite } from './commit-right.ts'
+import { CommitPermission, lacksWrite } from './commit-permission.ts'
 import { Fingerprints } from './fingerprints.ts'
 import { FORMAT } from './format.ts'
 import type { Header } from './format.ts'
@@ -56,7 +56,7 @@ export interface LogStorage {
   /** With `isMachine`: the end of `manifests`, proven before that of `records`. Null if that has failed. */
   readonly manifestsEndAtOpening: number | null
   readonly writer: Writer
-  readonly commitRight: CommitRight
+  readonly commitPermission: CommitPermission
   readonly snapshots: Snapshots
   readonly fingerprints: Fingerprints
   readonly stops: StoredStops
@@ -165,19 +165,19 @@ async function open(
   if (unflushed !== null) report({ level: 'warn', event: 'log.not.flushed', message: unflushed })
   await (readersOpened ?? openReaders())
   if (!readOnly) writer.retentionWatch = watchRetention(client, topics, report)
-  const commitRight = new CommitRight(records)
-  const fingerprints = new Fingerprints(manifests, commitRight)
+  const commitPermission = new CommitPermission(records)
+  const fingerprints = new Fingerprints(manifests, commitPermission)
   return {
     header,
     records,
     manifests,
     manifestsEndAtOpening,
     writer,
-    commitRight,
+    commitPermission,
     snapshots,
     fingerprints,
-    stops: new StoredStops(manifests, commitRight),
-    uploaders: new Uploaders(manifests, commitRight),
+    stops: new StoredStops(manifests, commitPermission),
+    uploaders: new Uploaders(manifests, commitPermission),
     retention,
     report,
     fenceOthers,

@@ -6,17 +6,17 @@ import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
-import type { CommitRight } from './commit-right.ts'
+import type { CommitPermission } from './commit-permission.ts'
 
 /** Its calls reject with LogError. */
 export class StoredStops {
   readonly #partition: Partition
-  readonly #right: CommitRight | undefined
+  readonly #permission: CommitPermission | undefined
   readonly #stops = new MachineStops()
 
-  /** @param right of an instance; whoever only reads has none */
-  constructor(manifests: Partition, right?: CommitRight) {
-    this.#right = right
+  /** @param permission of an instance; whoever only reads has none */
+  constructor(manifests: Partition, permission?: CommitPermission) {
+    this.#permission = permission
     this.#partition = manifests
   }
 
@@ -61,7 +61,7 @@ export class StoredStops {
   }
 
   async #write(value: string): Promise<number> {
-    await this.#right?.check()
+    await this.#permission?.check()
     return new Writer(this.#partition).commit([value])
   }
 }

@@ -91,7 +91,7 @@ type Description = Awaited<ReturnType<typeof describeTopics>>
 /** In one round trip. Each topic's configs have their own request, and so their own error. */
 async function describeTopics(client: ClusterClient, name: string) {
   const names = [name, `${name}.meta`]
-  const metadata = client.metadata(names, false, { withRights: true })
+  const metadata = client.metadata(names, false, { withPermissions: true })
   const configsOf = async (topic: string) =>
     (await describeTopicConfigs(client, [topic], null)).get(topic)
   const configs = new Map(names.map((topic) => [topic, askAhead(configsOf(topic))]))

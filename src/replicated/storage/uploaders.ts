@@ -7,22 +7,22 @@ import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
-import type { CommitRight } from './commit-right.ts'
+import type { CommitPermission } from './commit-permission.ts'
 
 export class Uploaders {
   readonly #manifests: Partition
-  readonly #right: CommitRight
+  readonly #permission: CommitPermission
   readonly #writer: Writer
 
-  constructor(manifests: Partition, right: CommitRight) {
-    this.#right = right
+  constructor(manifests: Partition, permission: CommitPermission) {
+    this.#permission = permission
     this.#manifests = manifests
     this.#writer = new Writer(manifests)
   }
 
   /** Resolves with the number of earlier offers for the snapshot at this offset. Rejects with LogError. */
   async offer(offset: number): Promise<number> {
-    await this.#right.check()
+    await this.#permission.check()
     const text = JSON.stringify({ uploads: offset })
     const end = await this.#writer.commit([text])
     await sync(this.#manifests)

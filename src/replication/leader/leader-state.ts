@@ -15,7 +15,7 @@
 import { assert, AssertionError, NO_ITEMS } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
 import type { PeerState } from '../../liveness/index.ts'
-import { asideCauseOf } from '../../metadata/index.ts'
+import { diskFaultOf } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import {
   isCaughtUp,
@@ -191,10 +191,10 @@ export class LeaderState {
     return partitionEpoch < this.isr.partitionEpoch ? this.isUnderMinIsr : elr.includes(nodeId)
   }
 
-  /** True if the replica stays out of the ISR because of its disk: see `../step-aside-driver.ts`. */
-  hasSteppedAside(nodeId: number): boolean {
+  /** True if the replica stays out of the ISR because of its disk: see `../disk-handover-driver.ts`. */
+  hasReportedDiskFault(nodeId: number): boolean {
     const { replicas, directories = NO_ITEMS } = this.#assignment
-    return asideCauseOf({ replicas, directories }, nodeId) !== null
+    return diskFaultOf({ replicas, directories }, nodeId) !== null
   }
 
   /** Applies newer metadata of the same leader epoch. */
@@ -430,7 +430,7 @@ export class LeaderState {
   #isEligibleForIsr({ nodeId, brokerEpoch }: FollowerProgress): boolean {
     if (brokerEpoch === null || !this.#brokers.isActive(nodeId)) return false
     if (!this.isUnderMinIsr && this.#brokers.isOnProbation(nodeId)) return false
-    if (this.hasSteppedAside(nodeId)) return false
+    if (this.hasReportedDiskFault(nodeId)) return false
     return brokerEpoch === -1 || brokerEpoch === this.#brokers.epochOf(nodeId)
   }
 

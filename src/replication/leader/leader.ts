@@ -38,7 +38,7 @@ export interface LeaderEnv extends FollowerMonitorEnv {
   submitIsrProposal(leader: Leader, proposal: IsrProposal): void
   /**
    * Removes this replica from the ISR by reporting its log dir to the controller as offline: see
-   * `../step-aside-driver.ts`.
+   * `../disk-handover-driver.ts`.
    */
   onDiskFull(replica: LocalReplica): void
   /** True if `disk.step.aside.enable` is off. */
@@ -199,7 +199,7 @@ export class Leader {
     const { env, state } = this
     const awaited = state.followers.filter(
       ({ nodeId }) =>
-        (env.brokers.isActive(nodeId) && !state.hasSteppedAside(nodeId)) ||
+        (env.brokers.isActive(nodeId) && !state.hasReportedDiskFault(nodeId)) ||
         state.mayBeElected(nodeId),
     )
     return Math.min(this.replica.log.logStart, ...awaited.map(({ logStart }) => logStart))

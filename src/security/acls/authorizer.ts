@@ -17,18 +17,18 @@ const REFUSALS = {
 }
 
 /** An operation on a resource. The cluster needs no name. */
-export type Right =
+export type Permission =
   | [operation: Operation, type: 'CLUSTER']
   | [operation: Operation, type: keyof typeof REFUSALS, name: string]
 
-/** One caller's rights. Each check uses the current ACLs. */
+/** One caller's permissions. Each check uses the current ACLs. */
 export interface Access {
-  /** Returns 0 if the caller has the right, otherwise the error code. Audited. */
-  check(...right: Right): number
+  /** Returns 0 if the caller has the permission, otherwise the error code. Audited. */
+  check(...permission: Permission): number
   /** Like {@link check}, as a boolean. */
-  isAuthorized(...right: Right): boolean
-  /** Not audited: for filtering lists, and for the first of two alternative rights. */
-  isAuthorizedUnaudited(...right: Right): boolean
+  isAuthorized(...permission: Permission): boolean
+  /** Not audited: for filtering lists, and for the first of two alternative permissions. */
+  isAuthorizedUnaudited(...permission: Permission): boolean
   mayWriteSomeTopic(): boolean
 }
 
@@ -66,9 +66,9 @@ export class Authorizer {
   /** @param api names the request in the audit log */
   accessOf(caller: Caller, api: string): Access {
     const canDecide = (): boolean => this.#isLoaded || this.isSuperUser(caller.principal)
-    const decide = (...[operation, type, name = CLUSTER_NAME]: Right): Verdict =>
+    const decide = (...[operation, type, name = CLUSTER_NAME]: Permission): Verdict =>
       canDecide() ? authorize(this.#policy(), caller, operation, type, name) : NOT_LOADED
-    const check = (...[operation, type, name = CLUSTER_NAME]: Right): number => {
+    const check = (...[operation, type, name = CLUSTER_NAME]: Permission): number => {
       const verdict = decide(operation, type, name)
       this.#audit.record({ caller, api, operation, type, name }, verdict)
       if (verdict.isAllowed) return errorCodes.NONE
@@ -76,8 +76,8 @@ export class Authorizer {
     }
     return {
       check,
-      isAuthorized: (...right) => check(...right) === errorCodes.NONE,
-      isAuthorizedUnaudited: (...right) => decide(...right).isAllowed,
+      isAuthorized: (...permission) => check(...permission) === errorCodes.NONE,
+      isAuthorizedUnaudited: (...permission) => decide(...permission).isAllowed,
       mayWriteSomeTopic: () => canDecide() && mayWriteSomeTopic(this.#policy(), caller),
     }
   }

@@ -8,7 +8,7 @@ import { covers } from './authorize.ts'
 
 const TOPIC_NAME = /^[\w.-]{1,249}$/
 
-/** Says why the ACL can never match and how to mend it. Returns null if it can match. */
+/** Says why the ACL can never match and how to fix it. Returns null if it can match. */
 export function whyAclNeverMatches(acl: Acl): string | null {
   return principalProblem(acl) ?? hostProblem(acl) ?? nameProblem(acl) ?? operationProblem(acl)
 }

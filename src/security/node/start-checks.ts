@@ -34,7 +34,7 @@ function unusedTlsWarnings(config: SecuredNode): string[] {
 
 /**
  * Controllers elect a leader before they can load ACLs, so they must be super users. Other nodes
- * can get their rights from ACLs, and only warn. Assumes that all nodes have the same super users.
+ * can get their permissions from ACLs, and only warn. Assumes that all nodes have the same super users.
  */
 export function checkOwnPrincipals(
   telemetry: Telemetry,

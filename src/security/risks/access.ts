@@ -28,7 +28,7 @@ const EVERYWHERE = [
 ] as const
 
 const ADVICE =
-  "Grant rights to named users with 'highwater acl create'. Then remove the cause: the ACL with 'highwater acl delete', or the value of the key"
+  "Grant permissions to named users with 'highwater acl create'. Then remove the cause: the ACL with 'highwater acl delete', or the value of the key"
 
 /** Finds what a node's authorizer opens to every user, or to clients without a login: the cluster, and topics. */
 export function accessRisks(

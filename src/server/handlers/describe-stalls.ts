@@ -1,7 +1,7 @@
 /** DescribeStalls, a private API of Highwater. It must make no disk call. */
 import { DescribeStallsApi } from '../../protocol/extensions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { asideCounts } from '../aside-counts.ts'
+import { diskFaultCounts } from '../disk-fault-counts.ts'
 import { defineHandler } from '../handler.ts'
 
 const PARTITIONS_MAX = 1_000
@@ -29,6 +29,6 @@ export const describeStalls = defineHandler(DescribeStallsApi, {
       .stalled()
       .filter(({ topic }) => !authorizeTopic?.(topic))
       .slice(0, PARTITIONS_MAX),
-    aside: asideCounts(broker.image()),
+    aside: diskFaultCounts(broker.image()),
   }),
 })

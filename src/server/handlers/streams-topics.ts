@@ -37,7 +37,7 @@ const PARTITIONS_PER_ATTEMPT = 10_000
 /** A broker forgets the oldest failures beyond this, which only makes it try sooner. */
 const ATTEMPTS_MAX = 1_000
 
-/** By principal and group, so that a member without rights holds up no other. */
+/** By principal and group, so that a member without permissions holds up no other. */
 const attemptsByBroker = new WeakMap<Broker, Map<string, Attempt>>()
 
 /**

@@ -1,5 +1,5 @@
 /** Metrics of stalled commits, and of replicas that have left the ISR because of their disk. */
-import { asideCounts } from '../aside-counts.ts'
+import { diskFaultCounts } from '../disk-fault-counts.ts'
 import type { Broker } from '../services.ts'
 
 const PARTITIONS_MAX = 20
@@ -27,7 +27,7 @@ export function registerStallMetrics(broker: Broker): void {
     kind: 'gauge',
     labels: ['cause'],
     collect: () =>
-      asideCounts(broker.image())
+      diskFaultCounts(broker.image())
         .filter((it) => it.broker === broker.nodeId)
         .map(({ cause, replicas }) => ({ labels: { cause }, value: replicas })),
   })

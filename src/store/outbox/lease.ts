@@ -53,7 +53,7 @@ export class Lease {
   /** The last record that this instance has tried to write. */
   #sent = { seenEnd: -1, atMs: 0 }
   #sending: Promise<void> | null = null
-  #isSteppingAside = false
+  #isHandingOver = false
 
   constructor(outbox: string, { clock, entropy }: StoreHost['io']) {
     this.#outbox = outbox
@@ -96,7 +96,7 @@ export class Lease {
     this.#lastOffset = offset
     this.#claimedMs = isLatest && lease.holds ? this.#sent.atMs : null
     this.#takenUntilMs = !isOwn && lease.holds ? nowMs + LEASE_MS.expire : -Infinity
-    if (isOwn) this.#quietUntilMs = this.#isSteppingAside ? nowMs + PAUSE_MS : 0
+    if (isOwn) this.#quietUntilMs = this.#isHandingOver ? nowMs + PAUSE_MS : 0
     else this.#quietUntilMs = lease.holds ? nowMs + LEASE_MS.expire : 0
   }
 
@@ -126,7 +126,7 @@ export class Lease {
     const renewMs = this.#claimedMs === null ? null : this.#claimedMs + LEASE_MS.renew
     const dueMs = Math.max(this.#quietUntilMs, renewMs ?? (isNeeded ? 0 : Infinity))
     if (this.#sending === null && nowMs >= dueMs) {
-      this.#isSteppingAside = false
+      this.#isHandingOver = false
       void this.#send(machine, isNeeded).then(wake)
     }
     const endMs = nowMs < this.#heldUntilMs ? this.#heldUntilMs : Infinity
@@ -134,9 +134,9 @@ export class Lease {
   }
 
   /** Releases the lease, and leaves the next claim to the others for a moment. False if it cannot yet. */
-  stepAside(machine: StoreMachine, wake: () => void): boolean {
+  handOver(machine: StoreMachine, wake: () => void): boolean {
     if (this.#sending !== null) return false
-    this.#isSteppingAside = true
+    this.#isHandingOver = true
     void this.#send(machine, false).then(wake)
     return true
   }

@@ -61,7 +61,7 @@ export class Worker {
   #prunedRevision = -1
   #patienceMs = PATIENCE_MS.first
   /** It starts no handler, and releases the lease when the running ones have ended. */
-  #isSteppingAside = false
+  #isHandingOver = false
   /** Set by `close`. It is resolved when no handler runs. */
   #closing: PromiseWithResolvers<void> | null = null
 
@@ -95,12 +95,12 @@ export class Worker {
     lease?.noticeSnapshot(state, machine.appliedEnd)
     if (lease?.isHeld === false) {
       this.#abortAll('this instance has lost the lease')
-      this.#isSteppingAside = false
+      this.#isHandingOver = false
     }
     if (state.revision !== this.#prunedRevision) this.#pruneRetries()
     this.#prunedRevision = state.revision
-    if (this.#isSteppingAside && this.#running.size === 0 && this.#results.isAtRest)
-      this.#isSteppingAside = lease?.stepAside(machine, wake) === false
+    if (this.#isHandingOver && this.#running.size === 0 && this.#results.isAtRest)
+      this.#isHandingOver = lease?.handOver(machine, wake) === false
     let task = this.#nextTask(nowMs)
     // A handler may block until the lease has ended.
     for (; task !== undefined && this.#lease?.isHeld !== false; task = this.#nextTask(nowMs))
@@ -133,7 +133,7 @@ export class Worker {
   #nextTask(nowMs: number): Task | undefined {
     const { concurrency } = this.#context.handler
     const results = this.#results
-    if (this.#closing !== null || this.#isSteppingAside || results.count >= RESULTS_MAX) return
+    if (this.#closing !== null || this.#isHandingOver || results.count >= RESULTS_MAX) return
     // A result that cannot be stored keeps its place, so a full disk or a bug in `done` stops the rest.
     if (this.#running.size + results.failedCount >= concurrency) return
     let retry: Task | undefined
@@ -225,9 +225,9 @@ export class Worker {
     const message = `Attempt ${task.attemptCount} to handle the message ${parseMessageKey(task.key).id} in ${label} has failed. It is tried again in ${delayMs} ms, unless it is discarded: ${problem}`
     report({ level: 'error', event: 'log.outbox.failed', message })
     noteFailure(this.#context, task.key, task.attemptCount, problem)
-    if (this.#lease === null || this.#isSteppingAside) return
+    if (this.#lease === null || this.#isHandingOver) return
     if (nowMs - Math.max(task.takenMs, this.#lease.heldSinceMs) < this.#patienceMs) return
-    this.#isSteppingAside = true
+    this.#isHandingOver = true
     this.#patienceMs = Math.min(2 * this.#patienceMs, PATIENCE_MS.max)
   }
 

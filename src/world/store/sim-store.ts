@@ -107,7 +107,7 @@ export class SimStore implements ObjectStore {
     this.#objects.set(key, Buffer.from(bytes))
   }
 
-  /** Flips one bit. A second call mends it. */
+  /** Flips one bit. A second call fixes it. */
   flip(key: string, position: number): void {
     const bytes = this.peek(key)
     bytes.writeUInt8(bytes.readUInt8(position) ^ 1, position)

@@ -99,9 +99,9 @@ function topicTests(tools: Tools): void {
       placed.map(({ replicas }) => replicas.join()),
       ['3,1', '2,3'],
     )
-    for (const sick of ['under-replicated', 'unavailable', 'under-min-isr']) {
-      const none = await tools.run('topics', ['--describe', `--${sick}-partitions`])
-      expectEqual(sick, none, '')
+    for (const degraded of ['under-replicated', 'unavailable', 'under-min-isr']) {
+      const none = await tools.run('topics', ['--describe', `--${degraded}-partitions`])
+      expectEqual(degraded, none, '')
     }
     await tools.run('topics', ['--delete', '--topic', 'assigned'])
     await eventually(

@@ -114,11 +114,11 @@ async function stopCoordinator(cluster: Cluster, tools: Tools): Promise<number> 
 }
 
 async function whileAway(id: number, tools: Tools): Promise<void> {
-  const sick = await eventually('six under-replicated partitions', async () => {
+  const degraded = await eventually('six under-replicated partitions', async () => {
     const found = await describePartitions(tools, ['--under-replicated-partitions', ...REPLICATED])
     return found.length === 6 ? found : undefined
   })
-  for (const { isr, leader } of sick) {
+  for (const { isr, leader } of degraded) {
     expectEqual('in-sync replicas', sorted(isr), sorted([1, 2, 3].filter((it) => it !== id)))
     expect('another leads', leader !== id && leader > 0, leader)
   }
@@ -126,7 +126,7 @@ async function whileAway(id: number, tools: Tools): Promise<void> {
   expectEqual('at min ISR', atMin.length, 6)
   const none = await tools.run('topics', ['--describe', '--unavailable-partitions'])
   expectEqual('unavailable', none, '')
-  const orphan = sick.find(({ replicas }) => replicas[0] === id)?.partition ?? -1
+  const orphan = degraded.find(({ replicas }) => replicas[0] === id)?.partition ?? -1
   const one = [...REPLICATED, '--partition', String(orphan)]
   const preferred = await tools.attempt('elections', ['--election-type', 'preferred', ...one])
   const said = `${preferred.stdout}${preferred.stderr}`

@@ -214,7 +214,7 @@ function ourDefault({ type, options }: Field): string {
 }
 
 /**
- * Every message that a file under `src` exports, so that a new room's schemas cannot be forgotten,
+ * Every message that a file under `src` exports, so that a new module's schemas cannot be forgotten,
  * and the records of the newer groups. By Apache Kafka's name.
  */
 export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>> {

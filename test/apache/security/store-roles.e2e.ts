@@ -11,7 +11,7 @@ import { ApacheNode } from '../../harness/apache.ts'
 import { highwater } from '../../harness/cli.ts'
 import { freePorts } from '../../harness/processes.ts'
 
-test('a store goes from topic to topic through a timer, with its role and one right on each topic', async () => {
+test('a store goes from topic to topic through a timer, with its role and one permission on each topic', async () => {
   const [admin, users, controller] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [
     string,
     string,

@@ -38,12 +38,12 @@ async function says(finished: Promise<Finished>, pattern: RegExp): Promise<void>
 }
 
 async function acls(admin: User, alice: User): Promise<void> {
-  const rights =
+  const permissions =
     '--allow-principal User:alice --producer --consumer --topic shop --group shop --resource-pattern-type prefixed'
   const consume = `--topic shop-orders --max-messages 2 ${READ_ALL}`
   await admin.run('topics', '--create --topic shop-orders')
-  await says(alice.attempt('acls', `--add ${rights}`), /ClusterAuthorizationException/)
-  await admin.run('acls', `--add ${rights}`)
+  await says(alice.attempt('acls', `--add ${permissions}`), /ClusterAuthorizationException/)
+  await admin.run('acls', `--add ${permissions}`)
   match(
     await admin.run('acls', '--list --topic shop-orders --resource-pattern-type match'),
     /User:alice, host=\*, operation=WRITE, permissionType=ALLOW/,
@@ -54,7 +54,7 @@ async function acls(admin: User, alice: User): Promise<void> {
     alice.attempt('consoleConsumer', `${consume} --group other`),
     /GroupAuthorizationException/,
   )
-  await admin.run('acls', `--remove --force ${rights}`)
+  await admin.run('acls', `--remove --force ${permissions}`)
   doesNotMatch(await admin.run('acls', '--list'), /alice/)
   const produce = '--topic shop-orders --sync --command-property enable.idempotence=false'
   await says(alice.attempt('consoleProducer', produce, 'three\n'), /TopicAuthorizationException/)

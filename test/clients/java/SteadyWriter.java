@@ -4,7 +4,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Two producers with default settings, for test/soak/sick-disk-clients.ts. Arguments: BOOTSTRAP SECONDS. */
+/** Two producers with default settings, for test/soak/degraded-disk-clients.ts. Arguments: BOOTSTRAP SECONDS. */
 public class SteadyWriter {
   public static void main(String[] args) throws InterruptedException {
     for (String topic : new String[] {"java", "java-flushed"}) {

@@ -19,7 +19,7 @@ import { expect } from '../records.ts'
 import { PARTITIONS } from './client.ts'
 import { USER } from './logins.ts'
 
-const RIGHTS = [
+const PERMISSIONS = [
   { resourceType: resourceTypes.TOPIC, operation: operations.WRITE },
   { resourceType: resourceTypes.TOPIC, operation: operations.READ },
   { resourceType: resourceTypes.GROUP, operation: operations.READ },
@@ -37,7 +37,7 @@ export async function prepareTopics(brokers: NodeConnection[], names: string[]):
   }
   const { results } = await admin.send(CreateAclsRequest, CreateAclsResponse, {
     creations: [`User:${USER}`, `User:CN=${USER}`].flatMap((principal) =>
-      RIGHTS.map((right) => ({ ...right, ...everywhere, principal })),
+      PERMISSIONS.map((permission) => ({ ...permission, ...everywhere, principal })),
     ),
   })
   expect('ACLs are created', results.every(isOk), results)

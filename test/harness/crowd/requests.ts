@@ -7,8 +7,8 @@ import type { Api, ErrorName } from '../../../src/protocol/index.ts'
 import { buildBatch } from '../../../src/records/index.ts'
 import type { Shape, Type } from '../../../src/wire/index.ts'
 import type { Topic } from '../client.ts'
-import { USUAL } from '../rights/requests.ts'
-import type { Fields } from '../rights/requests.ts'
+import { USUAL } from '../permissions/requests.ts'
+import type { Fields } from '../permissions/requests.ts'
 import { countingTopology, streamsJoin } from '../streams.ts'
 
 /** What the node holds. */

@@ -8,7 +8,7 @@ import { NodeConnection } from '../../../src/rpc/index.ts'
 import { singleNodeSettings } from '../broker.ts'
 import type { Settings } from '../broker.ts'
 import type { Topic } from '../client.ts'
-import { apiNamed, errorsIn, grant, valuesIn } from '../rights/requests.ts'
+import { apiNamed, errorsIn, grant, valuesIn } from '../permissions/requests.ts'
 import { streamsJoin } from '../streams.ts'
 import { draftOf, topologyOf, WIDE_GROUP, WIDE_SHARE_GROUP } from './requests.ts'
 import type { Population, Question } from './requests.ts'
@@ -20,7 +20,7 @@ const SETUP_CONNECTIONS = 20
 /** Every Fetch gets one record of this size, which is enough to need a lease. */
 const RECORD_BYTES = 100_000
 
-/** The node checks rights, and its members stay without heartbeats. */
+/** The node checks permissions, and its members stay without heartbeats. */
 export const crowdSettings: Settings = {
   ...singleNodeSettings,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

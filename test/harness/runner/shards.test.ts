@@ -26,7 +26,7 @@ test.for([
   ['sim/seeds.test.ts', 'a test that is new', 'seeds-3'],
   ['test/package/shop/shop.e2e.ts', 'the life of seed 314 keeps', 'shop-1'],
   ['test/package/shop/shop.e2e.ts', 'the life of seed 241 keeps', 'shop-2'],
-  ['new/folder.test.ts', 'a test', 'rooms'],
+  ['new/folder.test.ts', 'a test', 'modules'],
 ] as const)('in %s, "%s" runs only in the shard %s', ([file, title, shard]) => {
   const owners = shardsOf([file]).filter(
     ({ files, tests }) => files.includes(file) && (tests?.test(title) ?? true),

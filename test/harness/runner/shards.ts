@@ -24,7 +24,7 @@ const SUBJECTS: readonly Subject[] = [
     files: /^test\/soak\/(job-queue|replicated-log|shared-node|store-topics)\./,
   },
   { name: 'soak-cluster', files: /^test\/soak\/(grow|scale|silent-node|kill-cluster)\./ },
-  { name: 'soak-volumes', files: /^test\/soak\/sick-disk\./ },
+  { name: 'soak-volumes', files: /^test\/soak\/degraded-disk\./ },
   { name: 'soak', files: /^test\/soak\// },
   { name: 'apache-mixed', files: /^test\/apache\/(groups|mixed|newest)\// },
   { name: 'apache-streams', files: /^test\/apache\/streams\// },
@@ -40,7 +40,7 @@ const SUBJECTS: readonly Subject[] = [
   { name: 'docs-console', files: /^test\/(docs|console)\// },
   { name: 'backup-queue', files: /^test\/(backup|queue|registry)\// },
   { name: 'nodes', files: /^test\// },
-  { name: 'rooms', files: /./ },
+  { name: 'modules', files: /./ },
 ]
 
 export interface Shard {

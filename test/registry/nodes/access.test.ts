@@ -5,16 +5,16 @@ import type { Sender } from '../../../src/io/plain-http.fixture.ts'
 import type { Settings, SimulatedNode } from '../../../src/node/test-world.fixture.ts'
 import { errorName } from '../../../src/protocol/index.ts'
 import { AppendAtEndRequest, AppendAtEndResponse } from '../../../src/protocol/extensions/index.ts'
-import { ask as askBroker, errorsIn, grant } from '../../harness/rights/requests.ts'
-import { SecuredWorld } from '../../harness/rights/secured-world.ts'
+import { ask as askBroker, errorsIn, grant } from '../../harness/permissions/requests.ts'
+import { SecuredWorld } from '../../harness/permissions/secured-world.ts'
 import { ask, named, REGISTRY, RegistryWorld, send } from './nodes.fixture.ts'
 
 const ci = { tags: 'ci' }
 const NO_AUTHORIZER = { 'authorizer.class.name': '' }
 const ANONYMOUS = { 'schema.registry.allow.anonymous': 'true' }
 
-/** Each user has one right. Those on topics hold for all whose name begins with `topic`. */
-const RIGHTS = {
+/** Each user has one permission. Those on topics hold for all whose name begins with `topic`. */
+const PERMISSIONS = {
   describer: 'DESCRIBE TOPIC',
   reader: 'READ TOPIC',
   writer: 'WRITE TOPIC',
@@ -22,7 +22,7 @@ const RIGHTS = {
   configurer: 'ALTER_CONFIGS TOPIC',
   operator: 'ALTER_CONFIGS CLUSTER',
 }
-const USERS = [...Object.keys(RIGHTS), 'nobody', 'root']
+const USERS = [...Object.keys(PERMISSIONS), 'nobody', 'root']
 const SEEING = ['describer', 'reader', 'writer', 'deleter']
 
 function as(user: string, password = 'secret'): Sender {
@@ -41,9 +41,11 @@ function secured(settings: Settings, story: Story): Promise<void> {
 }
 
 /** The id 1 is that of `topic-value`, and 2 that of `hidden`. */
-function withRights(story: Story): Promise<void> {
+function withPermissions(story: Story): Promise<void> {
   return secured({}, async (node, world) => {
-    const creations = Object.entries(RIGHTS).map(([user, right]) => grant(user, right))
+    const creations = Object.entries(PERMISSIONS).map(([user, permission]) =>
+      grant(user, permission),
+    )
     expect(errorsIn(await askBroker(await world.admin(), 'CreateAcls', { creations }))).toEqual([])
     await ask(node, 'POST /subjects/topic-value/versions', named('open'), as('root'))
     await ask(node, 'POST /subjects/hidden/versions', named('hush'), as('root'))
@@ -51,7 +53,7 @@ function withRights(story: Story): Promise<void> {
   })
 }
 
-/** The users, beside root, who are not refused for their rights. */
+/** The users, beside root, who are not refused for their permissions. */
 async function whoMay(node: SimulatedNode, route: string, body?: object): Promise<string[]> {
   const admitted: string[] = []
   for (const user of USERS.filter((it) => it !== 'root')) {
@@ -68,8 +70,8 @@ function referringTo(subject: string, type: string, name = 'outer') {
 }
 
 describe('with an authorizer', () => {
-  test('each route needs the right that the guide names', () =>
-    withRights(async (node) => {
+  test('each route needs the permission that the guide names', () =>
+    withPermissions(async (node) => {
       const schema = named('open')
       const level = { compatibility: 'NONE' }
       const { guid } = await ask<{ guid: string }>(
@@ -104,7 +106,7 @@ describe('with an authorizer', () => {
         ['DELETE /config', ['operator']],
         ['PUT /mode', ['operator'], { mode: 'READWRITE' }],
         ['DELETE /mode', ['operator']],
-        // An import needs the right on the cluster beside that on the topic.
+        // An import needs the permission on the cluster beside that on the topic.
         ['PUT /mode/topic-new', [], { mode: 'IMPORT' }],
         ['POST /subjects/topic-new/versions', [], { ...schema, id: 9 }],
       ]
@@ -114,7 +116,7 @@ describe('with an authorizer', () => {
     }))
 
   test('lists and ids hide what the user may not see', ci, () =>
-    withRights(async (node) => {
+    withPermissions(async (node) => {
       const root = as('root')
       await ask(node, 'POST /subjects/hidden-twin/versions', named('open'), root)
       await ask(
@@ -146,8 +148,8 @@ describe('with an authorizer', () => {
     }),
   )
 
-  test('an alias gives no right on its target', ci, () =>
-    withRights(async (node) => {
+  test('an alias gives no permission on its target', ci, () =>
+    withPermissions(async (node) => {
       await ask(node, 'PUT /config/topic-alias', { alias: 'hidden' }, as('configurer'))
       expect(await whoMay(node, 'GET /subjects/topic-alias/versions/1')).toEqual([])
       expect(await whoMay(node, 'POST /subjects/topic-alias', named('hush'))).toEqual([])
@@ -157,7 +159,7 @@ describe('with an authorizer', () => {
   )
 
   test('nor does a reference, or the reference of a reference', ci, () =>
-    withRights(async (node) => {
+    withPermissions(async (node) => {
       const direct = referringTo('hidden', 'hush', 'middle')
       expect(await whoMay(node, 'POST /subjects/topic-middle/versions', direct)).toEqual([])
       await ask(node, 'POST /subjects/topic-middle/versions', direct, as('root'))
@@ -227,7 +229,7 @@ describe('the login', () => {
     }),
   )
 
-  test('gives every right on a node without an authorizer', ci, () =>
+  test('gives every permission on a node without an authorizer', ci, () =>
     secured(NO_AUTHORIZER, async (node) => {
       expect(await whoMay(node, 'PUT /config', { compatibility: 'NONE' })).toContain('nobody')
     }),

@@ -125,9 +125,9 @@ test('a node stops cleanly with open requests and a busy thread', async () => {
   expect(node.log.filter((line) => line.startsWith('error'))).toEqual([])
 })
 
-test('trap: a topic that could lose schemas is refused, with the command that mends it', async () => {
+test('trap: a topic that could lose schemas is refused, with the command that fixes it', async () => {
   const { url, client, bootstrap } = await startNode()
-  const mend = async (reason: RegExp): Promise<void> => {
+  const fix = async (reason: RegExp): Promise<void> => {
     const refusal = await eventually(`the refusal ${reason}`, async () => {
       const response = await register(url, 'a')
       return reason.test(response) ? response : undefined
@@ -145,9 +145,9 @@ test('trap: a topic that could lose schemas is refused, with the command that me
   // A client that mentions the topic creates it with the broker's defaults.
   const configs = { 'flush.before.ack': 'false', 'unclean.leader.election.enable': 'true' }
   await client.createTopic(SCHEMAS_TOPIC, { configs })
-  await mend(/retention would delete schemas/)
-  await mend(/before they are on disk/)
-  await mend(/a replica that lacks records/)
+  await fix(/retention would delete schemas/)
+  await fix(/before they are on disk/)
+  await fix(/a replica that lacks records/)
   await registerPatiently(url, 'a')
 })
 

@@ -53,7 +53,7 @@ test('a renewed certificate reaches both the registry and the HTTP port', async 
   await expect.poll(() => statuses(otherCa.certificate)).toEqual([200, 200])
 })
 
-test("a token's user gets in, with that user's rights", async () => {
+test("a token's user gets in, with that user's permissions", async () => {
   const [trusted, other] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')]
   const keys = join(temporaryFolder('oauth'), 'keys')
   writeFileSync(keys, JSON.stringify({ keys: [await exportJWK(trusted.publicKey)] }))

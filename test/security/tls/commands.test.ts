@@ -96,7 +96,7 @@ test("the current context's credentials do not go to the servers of --bootstrap"
   expect(refusal).not.toContain('Name a reachable')
 })
 
-test('a user is created, gets a right, loses it, and is deleted', async () => {
+test('a user is created, gets a permission, loses it, and is deleted', async () => {
   const produce = (password: string) => {
     const login = {
       'sasl.mechanism': 'SCRAM-SHA-512',
@@ -105,15 +105,15 @@ test('a user is created, gets a right, loses it, and is deleted', async () => {
     }
     return hw(`produce orders ${config(login)}`, 'a\n')
   }
-  const right = '--allow User:shop --producer --topic orders'
+  const permission = '--allow User:shop --producer --topic orders'
   expect(await hw('user create shop --password-stdin', 'canary é\r\n')).toMatch(/^0: Created/)
   expect(await hw('user create shop --generate')).toMatch(/^1.*it exists/)
   expect(await produce('canary é')).toMatch(/^1.*TOPIC_AUTHORIZATION_FAILED.*\nUser:shop lacks/)
-  await hw(`acl create ${right}`)
+  await hw(`acl create ${permission}`)
   const password = /^0: (\S{32})\n/.exec(await hw('user update shop --generate'))?.[1] ?? ''
   expect(await produce(password)).toMatch(/^0/)
-  expect(await hw(`acl delete ${right} --prefixed`)).toMatch(/^1.*none matches/)
-  const partly = await hw(`acl delete ${right} --topic misspelt`)
+  expect(await hw(`acl delete ${permission} --prefixed`)).toMatch(/^1.*none matches/)
+  const partly = await hw(`acl delete ${permission} --topic misspelt`)
   expect(partly.match(/Skipped.*/g)).toEqual(Array(3).fill(expect.stringContaining('misspelt')))
   expect((await hw('acl list --topic orders')).replaceAll(/ +/g, ' ').split('\n').slice(1)).toEqual(
     [
@@ -126,7 +126,7 @@ test('a user is created, gets a right, loses it, and is deleted', async () => {
   expect(await hw('user list --format json')).toBe('0: {"users":[]}\n')
 })
 
-test('one command gives a service a user, its rights and its client settings', async () => {
+test('one command gives a service a user, its permissions and its client settings', async () => {
   const file = join(folder, 'mail.properties')
   const create = `user create mail --produce ord* --consume orders --client-config ${file}`
   expect(await hw(`${create} --produce open --dry-run`)).toMatch(

@@ -13,7 +13,7 @@ const NEEDS: Readonly<Record<Who, string>> = {
   reader: 'any reader',
   login: 'a reader who has logged in',
   topic: 'a reader with DESCRIBE on the topic',
-  client: 'a reader with the rights that a Kafka client needs for it',
+  client: 'a reader with the permissions that a Kafka client needs for it',
   messages: 'a reader who may see messages',
   changes: 'a reader who may change things',
   alter: 'a reader who may change things, with ALTER on the cluster',
@@ -205,7 +205,7 @@ export function render(): string {
 
 A node serves these routes at \`http.listener\`, by default \`127.0.0.1:9644\`. Each \`GET\` also answers \`HEAD\`.
 
-A *reader* is whoever reaches the port, or where the port [asks for a login](../operations/security/http.md#who-must-log-in), a user with DESCRIBE on the cluster. Rights count only after a login on a node with an authorizer. [Access to the console](../guides/console.md#access) says who may see messages and change things.
+A *reader* is whoever reaches the port, or where the port [asks for a login](../operations/security/http.md#who-must-log-in), a user with DESCRIBE on the cluster. Permissions count only after a login on a node with an authorizer. [Access to the console](../guides/console.md#access) says who may see messages and change things.
 
 An error is JSON of the form \`{"error":"…"}\`:
 
@@ -213,7 +213,7 @@ An error is JSON of the form \`{"error":"…"}\`:
 |---|---|
 | 400 | A parameter is invalid, or the cluster refused the console's request. |
 | 401 | The login is missing or wrong. |
-| 403 | A right is missing, the login needs HTTPS, or [\`Host\` or \`Origin\`](../operations/security/http.md#host-and-origin) is foreign. |
+| 403 | A permission is missing, the login needs HTTPS, or [\`Host\` or \`Origin\`](../operations/security/http.md#host-and-origin) is foreign. |
 | 404 | There is no such route. With \`console.access=off\`, that includes the console and \`/api/flush\`. |
 | 413 | The body of a console's request is larger than 4 MiB. |
 | 502 | The console could not ask the cluster. |

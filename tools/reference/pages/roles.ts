@@ -1,10 +1,10 @@
 /** The page of roles, from the presets of `acl create`. */
 import { logPresets, queuePresets } from '../../../src/cli/security/presets.ts'
-import type { Presets, Rights } from '../../../src/cli/security/presets.ts'
+import type { Presets, Permissions } from '../../../src/cli/security/presets.ts'
 import { code, table } from '../markdown.ts'
 
-function renderRights(rights: readonly Rights[]): string {
-  const texts = rights.map(({ operations, type, names, isPrefixed }) => {
+function renderPermissions(permissions: readonly Permissions[]): string {
+  const texts = permissions.map(({ operations, type, names, isPrefixed }) => {
     const noun = type.toLowerCase().replace('_', ' ')
     const literal = type === 'TOPIC' ? '' : `the ${noun}${names.length > 1 ? 's' : ''} `
     const kind = isPrefixed ? `the ${noun}s with the prefix ` : literal
@@ -21,10 +21,10 @@ function renderPresets({ common, roles }: Presets): string {
     it.calls.map(code).join(', '),
     it.alsoAllows.map(code).join(', '),
   ])
-  const acls = entries.map(([role, it]) => [code(role), renderRights(it.rights)])
+  const acls = entries.map(([role, it]) => [code(role), renderPermissions(it.permissions)])
   return `${table(['role', 'for', 'calls', 'its ACLs also allow'], uses)}
 
-${table(['role', 'ACLs'], [['every role', renderRights(common)], ...acls])}`
+${table(['role', 'ACLs'], [['every role', renderPermissions(common)], ...acls])}`
 }
 
 export function render(): string {
@@ -63,15 +63,15 @@ For the [log, store or state machine](../guides/replicated-log.md) \`orders\`. E
 
 ${renderPresets(logPresets('orders'))}
 
-- **A store's [inboxes and outboxes](../guides/store-and-topics.md#rights)** also need READ or WRITE on their topics. The groups and transactional ids of \`write\` serve its timers and its outboxes to topics.
+- **A store's [inboxes and outboxes](../guides/store-and-topics.md#permissions)** also need READ or WRITE on their topics. The groups and transactional ids of \`write\` serve its timers and its outboxes to topics.
 - **A program with \`follow\` that forgets \`readOnly\`** gets the warning \`log.not.writable\`, and stores no snapshot or fingerprint. The library sees to that, and the brokers cannot. So give the role only to those you trust.
 - **Who may not commit removes only its own readers.** \`removeReader\` and \`removeSubscriber\` reject with \`NOT_ALLOWED\`, unless that instance has opened the reader or run the subscriber. This guards against a mistake only. With \`follow\` or \`create\`, a program can open any name and move its position, \`keepChangesMs\` and \`readerLagMax\` count for the whole log, and \`highwater log remove-reader\` removes any reader.
 - **If a queue's \`topic\` is the log**, \`erase\` waits less with DESCRIBE on that queue's group.
-- [Moving a log](../guides/replicated-log.md#moving-an-embedded-log) and [restoring a log or a queue](../operations/backup.md#restore-a-log-or-a-queue) need further rights.
+- [Moving a log](../guides/replicated-log.md#moving-an-embedded-log) and [restoring a log or a queue](../operations/backup.md#restore-a-log-or-a-queue) need further permissions.
 
 ## Denials that do no harm
 
-A missing right shows in a node's log as \`authorizer.denied\`. With these roles you may still see three kinds, because the libraries ask and then do without:
+A missing permission shows in a node's log as \`authorizer.denied\`. With these roles you may still see three kinds, because the libraries ask and then do without:
 
 | denied | when |
 |---|---|

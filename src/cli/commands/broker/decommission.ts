@@ -31,7 +31,7 @@ import { isRunning, nextSteps, describeLeavingBroker } from '../../decommission/
 import type { Steps, LeavingBroker } from '../../decommission/leaving-broker.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { planAsJson } from '../../reassign/plan-file.ts'
 import { copyBytesOf } from '../../reassign/planner.ts'
 import { cancellationLosses } from '../../reassign/sizes.ts'
@@ -114,7 +114,7 @@ async function decommission(
   if (options.dryRun) {
     // A broker that runs is cordoned, which is a setting.
     const cluster = isRunning(found) ? (['ALTER', 'ALTER_CONFIGS'] as const) : (['ALTER'] as const)
-    await previewRights(client, `decommission broker ${id}`, { cluster })
+    await previewPermissions(client, `decommission broker ${id}`, { cluster })
   }
   if (options.dryRun) return printDryRun(found, steps, advice, options)
   await askFirst(options, () => ({
@@ -214,7 +214,8 @@ async function cancel(
     question: `Cancel the decommission of broker ${id}?`,
     lines: await cancellationLosses(client, await movesToCancel(client, id)),
   })
-  if (options.dryRun) await previewRights(client, 'cancel the decommission', { cluster: ['ALTER'] })
+  if (options.dryRun)
+    await previewPermissions(client, 'cancel the decommission', { cluster: ['ALTER'] })
   if (!(await confirmed(options, findLoss))) return
   const cancelled = await cancelDecommission(client, id, note)
   if (options.format === 'json') return printJson({ id, cancelled })

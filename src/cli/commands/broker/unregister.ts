@@ -16,7 +16,7 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 
 interface UnregisterOptions extends CommonOptions, ConfirmOptions {
   readonly force?: true
@@ -49,7 +49,8 @@ async function unregister(
   options: UnregisterOptions,
 ): Promise<void> {
   if (!options.force) await checkUnused(client, id)
-  if (options.dryRun) await previewRights(client, `unregister broker ${id}`, { cluster: ['ALTER'] })
+  if (options.dryRun)
+    await previewPermissions(client, `unregister broker ${id}`, { cluster: ['ALTER'] })
   if (!(await confirmed(options, () => lossOf(client, id)))) return
   await unregisterBroker(client, id)
   if (options.format === 'json') return printJson({ id, unregistered: true })

@@ -2,7 +2,11 @@
 
 import type { Command } from 'commander'
 import { formatSize, partitionName, someOf } from '../../../base/index.ts'
-import { checkClusterRights, checkTopicRights, targetText } from '../../../client/admin/index.ts'
+import {
+  checkClusterPermissions,
+  checkTopicPermissions,
+  targetText,
+} from '../../../client/admin/index.ts'
 import { formatAddress } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
@@ -65,8 +69,8 @@ async function grow(client: ClusterClient, options: Options): Promise<void> {
   const isJson = options.format === 'json'
   const found = await fetchClusterState(client)
   const plan = planGrowth(found)
-  const rights = checkRights(client, plan, options)
-  await (options.dryRun ? previewCheck(rights) : rights)
+  const permissions = checkPermissions(client, plan, options)
+  await (options.dryRun ? previewCheck(permissions) : permissions)
   for (const warning of pauseWarning(found)) note(warning)
   if (!isJson) printText(planText(plan, found.sizes))
   const report = (state: string, outlook: Outlook): void =>
@@ -89,7 +93,7 @@ async function grow(client: ClusterClient, options: Options): Promise<void> {
 }
 
 /** A run that stopped between its steps would leave a cluster that is neither single nor safe. */
-async function checkRights(
+async function checkPermissions(
   client: ClusterClient,
   plan: GrowthPlan,
   { throttle }: Options,
@@ -98,7 +102,7 @@ async function checkRights(
   const settings = [...defaults, ...minimums]
   const throttled = throttle === undefined ? [] : [...moves, ...plan.underway]
   const isOfBroker = ({ target }: SettingChange): boolean => target.kind === 'broker'
-  await checkClusterRights(client, 'grow', [
+  await checkClusterPermissions(client, 'grow', [
     ...(voters.length + moves.length > 0 ? (['ALTER'] as const) : []),
     ...(throttled.length > 0 || settings.some(isOfBroker) ? (['ALTER_CONFIGS'] as const) : []),
   ])
@@ -106,7 +110,7 @@ async function checkRights(
     ...settings.filter((it) => !isOfBroker(it)).map(({ target }) => target.name),
     ...throttled.map(({ topic }) => topic),
   ])
-  if (topics.size > 0) await checkTopicRights(client, 'grow', [...topics], ['ALTER_CONFIGS'])
+  if (topics.size > 0) await checkTopicPermissions(client, 'grow', [...topics], ['ALTER_CONFIGS'])
 }
 
 function planText(plan: GrowthPlan, sizes: Sizes): string {

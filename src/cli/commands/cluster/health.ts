@@ -8,8 +8,8 @@ import {
   healthOf,
   lookAtCluster,
   problemsOf,
-  sickDiskText,
-  steppedAsideText,
+  degradedDiskText,
+  handedOverText,
 } from '../../../client/admin/index.ts'
 import type { Health as ClusterHealth, Stalls } from '../../../client/admin/index.ts'
 import { isRetriable, UnreachableError } from '../../../client/index.ts'
@@ -137,7 +137,7 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
 }
 
 function allProblemsOf(found: Health): string[] {
-  const aside = found.steppedAside.map((it) => `Stepped aside: ${oneLine(steppedAsideText(it))}.`)
+  const aside = found.steppedAside.map((it) => `Stepped aside: ${oneLine(handedOverText(it))}.`)
   return [...found.fullDisks.map(fullDiskText), ...aside, ...problemsOf(found)]
 }
 
@@ -145,7 +145,7 @@ function allProblemsOf(found: Health): string[] {
 function waitsOf({ hangingDisks, slowDisks, stalledPartitions }: Health): string[] {
   const stalled = someOf(stalledPartitions.map(stalledCommitsText))
   return [
-    ...[...hangingDisks, ...slowDisks].map((it) => `The disk ${sickDiskText(it)}.`),
+    ...[...hangingDisks, ...slowDisks].map((it) => `The disk ${degradedDiskText(it)}.`),
     ...(stalled === '' ? [] : [`Commits stand still: ${stalled}.`]),
   ].map((line) => oneLine(line))
 }

@@ -22,7 +22,7 @@ import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
 interface DeleteOptions extends CommonOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
@@ -64,7 +64,7 @@ async function forget(client: ClusterClient, group: string, options: DeleteOptio
   ])
   if (options.dryRun) {
     const names = selections.map(({ topic }) => topic)
-    await previewRights(client, 'delete offsets', {
+    await previewPermissions(client, 'delete offsets', {
       group: [group, 'DELETE'],
       topics: [names, 'READ'],
     })

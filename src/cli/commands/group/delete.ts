@@ -14,7 +14,7 @@ import type { ConfirmOptions } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 
 type DeleteOptions = CommonOptions & ConfirmOptions & ForceOptions
 
@@ -44,7 +44,7 @@ async function deleteGroups(
     names.map((group) => ({ action: 'delete', group })),
   )
   for (const name of options.dryRun ? names : [])
-    await previewRights(client, 'delete the group', { group: [name, 'DELETE'] })
+    await previewPermissions(client, 'delete the group', { group: [name, 'DELETE'] })
   const findLoss = async () => {
     const lines = await Promise.all(names.map((name) => lossOf(client, name, options)))
     const question = names.length === 1 ? 'Delete the group?' : 'Delete the groups?'

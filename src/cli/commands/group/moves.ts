@@ -6,7 +6,7 @@ import type { Move } from '../../../client/groups/index.ts'
 import { note } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
-import { onMissingRight, previewRights } from '../../preview.ts'
+import { onMissingPermission, previewPermissions } from '../../preview.ts'
 import type { Column } from '../../text/table.ts'
 
 export const MOVE_COLUMNS: readonly Column<Move>[] = [
@@ -36,13 +36,13 @@ export async function previewMoves(
   group: string,
   found: GroupDescription | null,
   moves: ReadonlyArray<{ readonly topic: string }>,
-  options: Parameters<typeof onMissingRight>[0],
+  options: Parameters<typeof onMissingPermission>[0],
 ): Promise<void> {
   const obstacle = obstacleIn(found)
   if (obstacle !== null) note(oneLine(obstacle))
   const names = moves.map(({ topic }) => topic)
-  const rights = { group: [group, 'READ'], topics: [names, 'READ'] } as const
-  await previewRights(client, 'move offsets', rights, onMissingRight(options))
+  const permissions = { group: [group, 'READ'], topics: [names, 'READ'] } as const
+  await previewPermissions(client, 'move offsets', permissions, onMissingPermission(options))
 }
 
 function obstacleIn(found: GroupDescription | null): string | null {

@@ -15,7 +15,7 @@ import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { connectionOf } from './diagnosis-text.ts'
 
 interface SkipOptions extends CommonOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
@@ -74,7 +74,7 @@ async function skip(client: ClusterClient, group: string, options: SkipOptions):
   const reading = oneLine(`to read the record: ${readCommand(plan, connectionOf(options))}`)
   if (obstacle !== null && !options.dryRun)
     throw new UsageError(oneLine(`Cannot skip ${name}: ${obstacle}`))
-  if (options.dryRun) await previewRights(client, 'skip', { group: [group, 'READ'] })
+  if (options.dryRun) await previewPermissions(client, 'skip', { group: [group, 'READ'] })
   const loss = {
     question: 'Skip it?',
     lines: [`Group '${group}' would skip ${name}`],

@@ -8,7 +8,7 @@ import { failPartly, note, runCommand } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 
 export interface ChoiceOptions {
   readonly all?: true
@@ -35,7 +35,7 @@ export function runOnQueue(
     await checkQueueExists(client, layout)
     // Each change of a queue is written to its shared state.
     if (options.dryRun)
-      await previewRights(client, `change queue '${layout.name}'`, {
+      await previewPermissions(client, `change queue '${layout.name}'`, {
         topics: [[layout.state], 'WRITE'],
       })
     await withAdmin(client, layout, work)

@@ -14,7 +14,7 @@ import { examples, printJson, printText, runCommand, withCommon } from '../../co
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Destruction } from '../../confirm.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { chosenIds, noteNotFound, withChoice } from './arguments.ts'
 import type { ChoiceOptions } from './arguments.ts'
 
@@ -48,7 +48,7 @@ async function deleteDead(
   const findLoss = async (): Promise<Destruction> => {
     await checkQueueExists(client, layout)
     if (options.dryRun)
-      await previewRights(client, 'delete dead letters', { topics: [[layout.dead], 'DELETE'] })
+      await previewPermissions(client, 'delete dead letters', { topics: [[layout.dead], 'DELETE'] })
     if (ids !== null) return lossOf(layout, await countChosen(client, layout, ids, options))
     const all = await countDeadLetters(client, layout)
     ends = all.ends

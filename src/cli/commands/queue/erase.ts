@@ -20,7 +20,7 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { withQueue } from './arguments.ts'
 
 type EraseOptions = CommonOptions &
@@ -53,7 +53,7 @@ async function erase(
   const jobs = `the finished, cancelled and deleted jobs of queue '${layout.name}'${force ? ', and its history' : ''}`
   if (options.dryRun) {
     const { name, delayed, dead } = layout
-    await previewRights(client, 'erase', { topics: [[name, delayed, dead], 'DELETE'] })
+    await previewPermissions(client, 'erase', { topics: [[name, delayed, dead], 'DELETE'] })
   }
   const loss = { question: 'Erase them?', lines: [`Would erase ${jobs}`] }
   if (!(await confirmed(options, () => loss))) return

@@ -13,7 +13,7 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
-import { noteRefusal, previewRights } from '../../preview.ts'
+import { noteRefusal, previewPermissions } from '../../preview.ts'
 
 interface RemoveOptions extends CommonOptions, ConfirmOptions {
   readonly directory?: string
@@ -53,7 +53,7 @@ async function remove(client: ClusterClient, id: number, options: RemoveOptions)
   const lines = [`Would take the vote from node ${id}: ${outlook}`]
   if (options.dryRun) {
     const action = `remove voter ${id}`
-    await previewRights(client, action, { cluster: ['ALTER'] })
+    await previewPermissions(client, action, { cluster: ['ALTER'] })
     if (
       !voters.some(
         (it) => it.id === id && (it.directoryId ?? voter.directoryId) === voter.directoryId,

@@ -13,7 +13,7 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 
 export function register(quorum: Command): void {
   const command = withCommon(
@@ -51,7 +51,7 @@ async function unregister(
     `Would unregister controller ${id}: features may then be raised to levels that it does not know`,
   ]
   if (options.dryRun)
-    await previewRights(client, `unregister controller ${id}`, { cluster: ['ALTER'] })
+    await previewPermissions(client, `unregister controller ${id}`, { cluster: ['ALTER'] })
   if (!(await confirmed(options, () => ({ question: `Unregister controller ${id}?`, lines }))))
     return
   await unregisterController(client, id)

@@ -30,7 +30,7 @@ import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { oneLine } from '../../output.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { readPlan } from '../../reassign/plan-file.ts'
 import { cancellationLosses } from '../../reassign/sizes.ts'
 import { topicSelection } from '../../topic-selection.ts'
@@ -70,7 +70,7 @@ async function cancel(
   const dirMoves = await listLogDirMoves(client, null, partitions, ({ message }) =>
     note(oneLine(message)),
   )
-  if (options.dryRun) await previewRights(client, 'cancel moves', { cluster: ['ALTER'] })
+  if (options.dryRun) await previewPermissions(client, 'cancel moves', { cluster: ['ALTER'] })
   if (!(await confirmed(options, () => lossOf(client, betweenBrokers, dirMoves)))) return
   // A request for the dir in which a replica is cancels its move.
   const back = dirMoves.flatMap((it) => (it.from === null ? [] : { ...it, logDir: it.from }))

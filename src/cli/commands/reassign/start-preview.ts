@@ -5,7 +5,7 @@ import { partitionName, someOf } from '../../../base/index.ts'
 import { isBrokerCordoned, listBrokers, logDirsOf } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { DescribeClusterRequest, errorCodes } from '../../../protocol/index.ts'
-import { noteRefusal, previewRights } from '../../preview.ts'
+import { noteRefusal, previewPermissions } from '../../preview.ts'
 import { dirsToAsk, logDirMovesOf } from '../../reassign/log-dir-plan.ts'
 import type { Move } from '../../reassign/planner.ts'
 
@@ -19,7 +19,7 @@ export async function previewStart(
   { throttle, logDirThrottle }: { readonly throttle?: number; readonly logDirThrottle?: number },
 ): Promise<void> {
   const isThrottled = (throttle ?? logDirThrottle) !== undefined
-  await previewRights(client, 'start the plan', {
+  await previewPermissions(client, 'start the plan', {
     cluster: isThrottled ? ['ALTER', 'ALTER_CONFIGS'] : ['ALTER'],
     topics: [throttle === undefined ? [] : moves.map(({ topic }) => topic), 'ALTER_CONFIGS'],
   })

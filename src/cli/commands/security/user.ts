@@ -78,7 +78,7 @@ export function register(program: Command): void {
     .action((options: CommonOptions) => runCommand(options, (client) => list(client, options)))
   withPassword(forOneUser('create', create).alias('add'))
     .description(
-      'Create a user, and give it rights; asks for the password unless a flag supplies it',
+      'Create a user, and give it permissions; asks for the password unless a flag supplies it',
     )
     .option('--produce <topic>', "allow it to write; repeatable; 'orders.*' is a prefix", collect)
     .option('--consume <topic>', 'allow it to read; likewise', collect)
@@ -198,8 +198,14 @@ async function store(
     failPartly()
   }
   if (format === 'json') {
-    const rights = acls.length > 0 && { acls: acls.map(wordsOf) }
-    return printJson({ name, mechanisms, ...(generate && { password }), ...rights, clientConfig })
+    const permissions = acls.length > 0 && { acls: acls.map(wordsOf) }
+    return printJson({
+      name,
+      mechanisms,
+      ...(generate && { password }),
+      ...permissions,
+      clientConfig,
+    })
   }
   const summary = `${done} user '${name}' (${mechanisms.join(', ')})`
   const details = aclTexts(acls).map((it) => `Added: ${oneLine(it)}`)

@@ -31,7 +31,7 @@ import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { parseOffsetSpec } from '../../text/offset-spec.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 import { directoryOf, refuseRoot } from '../log-argument.ts'
 import { readInCluster, readInDirectory, STORE_HELP } from './read.ts'
 
@@ -148,7 +148,8 @@ async function discardIn(name: string, outbox: string, ids: string[], options: O
 
 async function readForChange(client: ClusterClient, name: string, { dryRun }: Options) {
   const contents = await readInCluster(client, name)
-  if (dryRun) await previewRights(client, `change store '${name}'`, { topics: [[name], 'WRITE'] })
+  if (dryRun)
+    await previewPermissions(client, `change store '${name}'`, { topics: [[name], 'WRITE'] })
   return contents
 }
 

@@ -3,7 +3,7 @@
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
 import {
-  checkTopicRights,
+  checkTopicPermissions,
   deleteTopics,
   describeConfigs,
   topicLosses,
@@ -127,7 +127,7 @@ async function lossOf(
 
 async function previewDeletion(client: ClusterClient, names: readonly string[]): Promise<void> {
   // DELETE on the cluster is enough too, and it is not among the operations that a broker lists (KIP-430).
-  await nullOnError(checkTopicRights(client, 'delete', names, ['DELETE']), ({ message }) =>
+  await nullOnError(checkTopicPermissions(client, 'delete', names, ['DELETE']), ({ message }) =>
     note(
       oneLine(
         `the deletion may need DELETE on the cluster, which a dry run cannot check: ${message}`,

@@ -18,7 +18,7 @@ import type { ConfirmOptions, Destruction } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
-import { noteRefusal, previewRights } from '../../preview.ts'
+import { noteRefusal, previewPermissions } from '../../preview.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
 interface ElectOptions extends CommonOptions, ConfirmOptions {
@@ -69,7 +69,7 @@ async function elect(
     : await selectedPartitions(client, selections)
   // A partition that loses its leader while the user reads the question is not covered by the answer.
   if (options.unclean && willAsk(options)) chosen ??= await leaderlessPartitions(client)
-  if (options.dryRun) await previewRights(client, 'elect leaders', { cluster: ['ALTER'] })
+  if (options.dryRun) await previewPermissions(client, 'elect leaders', { cluster: ['ALTER'] })
   const mayLose = options.unclean || options.dryRun
   if (mayLose && !(await confirmed(options, () => lossOf(client, chosen, options)))) return
   const type = options.unclean ? 'unclean' : 'preferred'

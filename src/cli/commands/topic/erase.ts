@@ -11,7 +11,7 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
-import { previewRights } from '../../preview.ts'
+import { previewPermissions } from '../../preview.ts'
 
 export function register(topic: Command): void {
   const command = topic
@@ -26,7 +26,7 @@ export function register(topic: Command): void {
       runCommand(options, async (client) => {
         for (const name of topics) await client.topic(name)
         if (options.dryRun) {
-          await previewRights(client, 'erase', { topics: [topics, 'DELETE'] })
+          await previewPermissions(client, 'erase', { topics: [topics, 'DELETE'] })
           for (const obstacle of await erasureObstacles(client, topics)) noteMissing(obstacle)
         }
         const records = `the deleted and replaced records of ${topics.join(', ')}`

@@ -20,7 +20,7 @@ import { offeredAssignors } from './target.ts'
 export type Heartbeat = Decoded<typeof ConsumerGroupHeartbeatRequest>
 
 /** From this version on, a member chooses its own id (KIP-1082). */
-const OWN_ID_SINCE = 1
+const CUSTOM_ID_SINCE = 1
 
 /** What is wrong with the request whatever the group's state. */
 export function checkForm(
@@ -30,7 +30,7 @@ export function checkForm(
 ): MemberRefusal | null {
   const closed = whyNotServed(config)
   if (closed !== null) return refusal('UNSUPPORTED_VERSION', closed)
-  const getsId = apiVersion < OWN_ID_SINCE && call.memberEpoch === JOINS && call.memberId === ''
+  const getsId = apiVersion < CUSTOM_ID_SINCE && call.memberEpoch === JOINS && call.memberId === ''
   const flaw = flawInCaller(call, getsId) ?? flawInFields(call)
   if (flaw !== null) return refusal('INVALID_REQUEST', flaw)
   const { serverAssignor } = call

@@ -302,7 +302,7 @@ describe('advice', () => {
     ],
   ])('%s, %j to %j: %s', (direction, old, next, advice, ...followed) => {
     expect(compare(old, next, direction).map((one) => one.advice)).toEqual([advice])
-    for (const mended of followed) expect(compare(old, mended, direction)).toEqual([])
+    for (const fixed of followed) expect(compare(old, fixed, direction)).toEqual([])
   })
 
   test('an optional property in an open object is explained, and each way out works', () => {

@@ -74,7 +74,7 @@ function inodeOfAsync(path: string): Promise<number | null> {
 /**
  * True while somebody holds the lock at `path`, in any process or thread. It takes a read lock for a
  * moment, so those who ask never see each other, but a {@link lockFile} in that moment gets LOCKED.
- * It needs no right to write. Throws DiskError.
+ * It needs no permission to write. Throws DiskError.
  */
 export function isFileLocked(path: string): boolean {
   if (!existsSync(path)) return false
@@ -131,6 +131,6 @@ function shareWithOwner(descriptor: number, directory: string): void {
     if ((mode & 0o022) !== 0) fchmodSync(descriptor, 0o644 | (mode & 0o022))
     if (uid !== 0 || gid !== 0) fchownSync(descriptor, uid, gid)
   } catch {
-    // Some file systems have no owners, and root in a container may lack the right. The lock works.
+    // Some file systems have no owners, and root in a container may lack the permission. The lock works.
   }
 }

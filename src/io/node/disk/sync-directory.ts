@@ -14,7 +14,7 @@ interface Rules {
 const POSIX: Rules = { flags: constants.O_RDONLY, cannotOpen: [], cannotSync: ['EINVAL'] }
 
 /**
- * FlushFileBuffers needs a handle with write access, so EPERM from it is no matter of our rights.
+ * FlushFileBuffers needs a handle with write access, so EPERM from it is no matter of our permissions.
  * Network shares answer ERROR_INVALID_FUNCTION (github.com/dgraph-io/badger/issues/699), which
  * libuv calls EISDIR (`src/win/error.c`).
  */

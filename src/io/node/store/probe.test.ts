@@ -13,7 +13,7 @@ type Flaw = (sound: ObjectStore) => Partial<ObjectStore>
 
 const CONTENT = [Buffer.from('content')]
 
-/** A probed folder, some of whose methods are replaced until `mend` is called. */
+/** A probed folder, some of whose methods are replaced until `fix` is called. */
 function flawed(flaw: Flaw) {
   const root = mkdtempSync(join(tmpdir(), 'highwater-probe-')).replaceAll('\\', '/')
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -27,7 +27,7 @@ function flawed(flaw: Flaw) {
     store: withProbe(Object.assign(inner, methods), nodeEntropy, (it) => warnings.push(it)),
     warnings,
     names: () => readdirSync(join(root, 'a')).sort(),
-    mend: () => Object.keys(methods).forEach((name) => Reflect.deleteProperty(inner, name)),
+    fix: () => Object.keys(methods).forEach((name) => Reflect.deleteProperty(inner, name)),
   }
 }
 
@@ -36,18 +36,18 @@ it.each<[string, Flaw]>([
   ['gives back other bytes', (it) => ({ put: (key) => it.put(key, CONTENT) })],
   ['gives wrong bytes when it is asked for a range', (it) => ({ get: (key) => it.get(key) })],
   ['does not list', () => ({ list: () => Promise.resolve({ objects: [], next: null }) })],
-])('a store that %s gets no content until it is mended', async (words, flaw) => {
-  const { store, names, mend } = flawed(flaw)
+])('a store that %s gets no content until it is fixed', async (words, flaw) => {
+  const { store, names, fix } = flawed(flaw)
   await expect(store.put('a/b', CONTENT)).rejects.toThrow(`the store ${words}`)
   expect(names()).toEqual([])
   await store.put('a/empty', [])
-  mend()
+  fix()
   await store.put('a/b', CONTENT)
   expect(names()).toEqual(['b', 'empty'])
 })
 
 it.each<[string, ObjectStore['delete']]>([
-  ['no right', () => Promise.reject(new ObjectStoreError('DENIED', 'no right'))],
+  ['no permission', () => Promise.reject(new ObjectStoreError('DENIED', 'no permission'))],
   ['is still there', () => Promise.resolve()],
 ])('a store that does not delete keeps a backup, with one warning: %s', async (words, remove) => {
   const { store, names, warnings } = flawed(() => ({ delete: remove }))

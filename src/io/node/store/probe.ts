@@ -14,7 +14,7 @@ const RANGES = [10, CONTENT.length - 5].map((position) => ({ position, sizeBytes
 
 /**
  * `store`, which takes no content until it has passed the probe. The probe runs in the folder of
- * the first such write, so it needs no other right and makes no folder of its own.
+ * the first such write, so it needs no other permission and makes no folder of its own.
  *
  * Empty objects pass at once: they are all that readers write, and all that cleaning needs to make
  * room in a full store.

@@ -74,7 +74,7 @@ export interface Asked {
   readonly address: S3Address
   readonly credentials: Credentials
   /** What the request needs, such as `s3:PutObject`. */
-  readonly right: string
+  readonly permission: string
 }
 
 /** The error for an answer that the request did not hope for. It gives only the cause. */
@@ -94,7 +94,7 @@ function meaningOf(
   status: number,
   code: string,
   region: string,
-  { address, right, credentials }: Asked,
+  { address, permission, credentials }: Asked,
 ): [StoreErrorCode, string] {
   if (status === 408 || status === 429 || (status >= 500 && status !== 501)) {
     return ['UNAVAILABLE', 'the store is busy or broken']
@@ -130,9 +130,9 @@ function meaningOf(
       return ['UNAVAILABLE', 'the request did not arrive whole, or met another']
   }
   if (status === 401 || status === 403) {
-    const advice = `access is denied; the key must be valid and have the right ${right}`
+    const advice = `access is denied; the key must be valid and have the permission ${permission}`
     const policy = ", and the bucket's policy may demand backup.s3.server.side.encryption"
-    return ['DENIED', right === 's3:PutObject' ? advice + policy : advice]
+    return ['DENIED', permission === 's3:PutObject' ? advice + policy : advice]
   }
   if (status >= 300 && status < 400) {
     return ['INVALID', 'a redirect is not followed; check backup.s3.{endpoint,region}']

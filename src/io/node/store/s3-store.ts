@@ -26,7 +26,7 @@ interface S3Request extends Partial<Pick<HttpRequest, 'headers' | 'body' | 'answ
   readonly method: HttpRequest['method']
   /** What follows the bucket's address. */
   readonly target: string
-  readonly right: string
+  readonly permission: string
   /** An answer that is no error, though its status is not 2xx. */
   readonly allows?: (answer: HttpAnswer) => boolean
 }
@@ -53,7 +53,13 @@ export class S3Store implements ObjectStore {
     return this.#calls.run('write', key, async () => {
       const headers = { ...(await describeBody(body)), ...this.#address.encryptionHeaders }
       const target = this.#pathOf(key)
-      const answer = await this.#ask({ method: 'PUT', target, right: 'PutObject', headers, body })
+      const answer = await this.#ask({
+        method: 'PUT',
+        target,
+        permission: 'PutObject',
+        headers,
+        body,
+      })
       // A login page also answers 200.
       if (answer.headers.etag === undefined) throw notS3('confirms no object')
     })
@@ -66,7 +72,7 @@ export class S3Store implements ObjectStore {
         method: 'GET',
         target: this.#pathOf(key),
         // Without the second, Amazon answers 403 for a missing object.
-        right: 'GetObject and s3:ListBucket',
+        permission: 'GetObject and s3:ListBucket',
         headers: range ? { range: `bytes=${position}-${position + sizeBytes - 1}` } : {},
         answerBytesMax: OBJECT_BYTES_MAX,
         allows: (it) => isNoSuchKey(it) || (it.status === 416 && range !== undefined),
@@ -112,7 +118,7 @@ export class S3Store implements ObjectStore {
       const { status, body } = await this.#ask({
         method: 'DELETE',
         target: this.#pathOf(key),
-        right: 'DeleteObject',
+        permission: 'DeleteObject',
         allows: isNoSuchKey,
       })
       if (status !== 404 && /<html/i.test(body.toString())) throw notS3('is a web page')
@@ -134,12 +140,12 @@ export class S3Store implements ObjectStore {
     if (cursor !== undefined && 'token' in cursor) {
       target += `&continuation-token=${encode(cursor.token)}`
     } else if (cursor !== undefined) target += `&start-after=${encode(prefix + cursor.after)}`
-    const { body } = await this.#ask({ method: 'GET', target, right: 'ListBucket' })
+    const { body } = await this.#ask({ method: 'GET', target, permission: 'ListBucket' })
     return readListing(body, prefix + folder, cursor)
   }
 
   async #ask(request: S3Request): Promise<HttpAnswer> {
-    const { method, target, right, body = [], answerBytesMax = TEXT_BYTES_MAX } = request
+    const { method, target, permission, body = [], answerBytesMax = TEXT_BYTES_MAX } = request
     const address = this.#address
     const credentials = await this.#credentials()
     if (this.#signingKeys.size > 2) this.#signingKeys.clear()
@@ -166,7 +172,7 @@ export class S3Store implements ObjectStore {
       answerBytesMax,
     })
     if ([200, 204, 206].includes(answer.status) || request.allows?.(answer)) return answer
-    throw refusalOf(answer, { address, credentials, right: `s3:${right}` })
+    throw refusalOf(answer, { address, credentials, permission: `s3:${permission}` })
   }
 }
 

@@ -118,7 +118,7 @@ export const registryConfigs = {
   }),
   'schema.registry.allow.anonymous': bool(false, {
     origin: 'Highwater',
-    doc: 'Lets requests without a login use the schema registry of a node that has an authorizer, SASL or required client certificates. They have the rights of User:ANONYMOUS.',
+    doc: 'Lets requests without a login use the schema registry of a node that has an authorizer, SASL or required client certificates. They have the permissions of User:ANONYMOUS.',
   }),
   'schema.registry.reserved.ids': text('', {
     origin: 'Highwater',

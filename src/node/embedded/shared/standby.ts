@@ -49,7 +49,7 @@ const POLL_MS = 100
 const PATIENCE_MS = 30_000
 /** A shorter wait is usual, while one host stops or another starts. */
 const QUIET_MS = 2_000
-/** Repeats `LOCK` of the room `log`, which a guest must not load. */
+/** Repeats `LOCK` of the module `log`, which a guest must not load. */
 const LOG_DIR_LOCK = '.lock'
 
 const IN_CONTAINER = 'another process has it in another container or network namespace'

@@ -3,13 +3,13 @@
  * state. Brokers cannot enforce that: named readers need WRITE on `NAME.meta`, which also holds the
  * snapshots, fingerprints and stops.
  */
-import { isMissingRight } from '../../client/admin/index.ts'
+import { isMissingPermission } from '../../client/admin/index.ts'
 import type { TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/index.ts'
 import { asLogError } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 
-export class CommitRight {
+export class CommitPermission {
   readonly #records: Partition
   #isMissing: boolean
 
@@ -18,10 +18,10 @@ export class CommitRight {
     this.#isMissing = lacksWrite(records.topic.metadata)
   }
 
-  /** As of the opening, or the last {@link check}. Null too if the broker does not tell the rights. */
+  /** As of the opening, or the last {@link check}. Null too if the broker does not tell the permissions. */
   get refusal(): string | null {
     if (!this.#isMissing) return null
-    return `This user lacks the rights to commit to '${this.#records.topic.name}', so it stores no snapshot. Open it with readOnly: true, or grant WRITE on that topic`
+    return `This user lacks the permissions to commit to '${this.#records.topic.name}', so it stores no snapshot. Open it with readOnly: true, or grant WRITE on that topic`
   }
 
   /**
@@ -33,7 +33,7 @@ export class CommitRight {
     if (!this.#isMissing) return
     const { client, topic } = this.#records
     const { topics } = await client.patient
-      .metadata([topic.name], false, { withRights: true })
+      .metadata([topic.name], false, { withPermissions: true })
       .catch((error: unknown) => Promise.reject(asLogError(error, `describe '${topic.name}'`)))
     this.#isMissing = topics.some((it) => it.errorCode !== 0 || lacksWrite(it))
     if (this.refusal !== null) throw new LogError('NOT_ALLOWED', message ?? this.refusal)
@@ -41,5 +41,5 @@ export class CommitRight {
 }
 
 export function lacksWrite({ topicAuthorizedOperations }: TopicMetadata): boolean {
-  return isMissingRight('WRITE', topicAuthorizedOperations)
+  return isMissingPermission('WRITE', topicAuthorizedOperations)
 }

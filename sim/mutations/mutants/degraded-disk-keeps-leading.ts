@@ -1,16 +1,16 @@
 import type { Mutant } from '../mutant.ts'
 
-export const sickDiskKeepsLeading: Mutant = {
-  name: 'sick-disk-keeps-leading',
+export const degradedDiskKeepsLeading: Mutant = {
+  name: 'degraded-disk-keeps-leading',
   title: 'A node whose disk hangs or is slow sends heartbeats, and so keeps all that it leads',
   source: 'Highwater, hashicorp/raft#503',
-  profile: 'sick',
-  needs: ({ plan }) => plan?.story === 'one sick disk',
+  profile: 'degraded',
+  needs: ({ plan }) => plan?.story === 'one degraded disk',
   complaint: /^has not stepped aside:/,
   seeds: 5,
   patches: [
     {
-      file: 'src/node/cluster/sick-disks.ts',
+      file: 'src/node/cluster/degraded-disks.ts',
       find: 'if (!this.#isClosed) this.#tick()',
       replace: '',
     },

@@ -12,8 +12,8 @@ import {
 } from '../../src/protocol/extensions/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { produce, TestClient } from '../harness/client.ts'
-import { ask, grant } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { ask, grant } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const PATIENT = { timeout: WAIT_MS, interval: 1_000 }

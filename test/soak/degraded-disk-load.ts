@@ -1,8 +1,8 @@
 /**
- * The clients for Node.js in `sick-disk.ts`, with default settings: kafkajs, the job queue and a
- * replicated state machine. `sick-disk-clients.ts` describes the lines that it prints.
+ * The clients for Node.js in `degraded-disk.ts`, with default settings: kafkajs, the job queue and a
+ * replicated state machine. `degraded-disk-clients.ts` describes the lines that it prints.
  *
- *     node test/soak/sick-disk-load.ts BOOTSTRAP SECONDS
+ *     node test/soak/degraded-disk-load.ts BOOTSTRAP SECONDS
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs from 'kafkajs'

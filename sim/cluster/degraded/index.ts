@@ -1,5 +1,5 @@
 /**
- * The sick profile: disks that hang or are slow, while their nodes go on sending heartbeats.
+ * The degraded profile: disks that hang or are slow, while their nodes go on sending heartbeats.
  *
  * Two seeds of three play one of `stories.ts`, which say which replicas must leave the ISR and
  * which must not. The others add both faults to those of the cluster profile, whose promises about
@@ -14,34 +14,39 @@ import type { Outcome, Simulation } from '../../seeds.ts'
 import { describeCluster, drawOfSize, LOG_DIR, withDefaultTimeouts } from '../profile.ts'
 import type { ClusterProfile } from '../profile.ts'
 import { ClusterScenario } from '../run.ts'
-import { sicken } from './faults.ts'
-import type { Sickness } from './faults.ts'
-import { SickScene } from './scene.ts'
+import { degrade } from './faults.ts'
+import type { Degradation } from './faults.ts'
+import { DegradedScene } from './scene.ts'
 import { STORIES } from './stories.ts'
 import type { Story } from './stories.ts'
 
 export interface StoryPlan {
   readonly seed: number
   readonly story: keyof typeof STORIES
-  readonly sickness: Sickness
+  readonly degradation: Degradation
   readonly hitsController: boolean
 }
 
-export interface SickProfile extends ClusterProfile {
+export interface DegradedProfile extends ClusterProfile {
   /** A story takes nothing else from the profile. */
   readonly plan: StoryPlan | null
 }
 
-const SICKNESSES = ['hanging', 'slow'] as const
+const DEGRADATIONS = ['hanging', 'slow'] as const
 const RUN_MS = 50_000
 
-export const sick: Simulation<SickProfile> = {
-  name: 'sick',
+export const degraded: Simulation<DegradedProfile> = {
+  name: 'degraded',
   draw(seed, { operationsMax = Infinity, faultsMax = Infinity }) {
-    const prng = new World({ seed }).prng('sick profile')
+    const prng = new World({ seed }).prng('degraded profile')
     const cluster = drawOfSize(seed, prng.pick([3, 3, 4, 5]))
     const story = prng.pick(Object.keys(STORIES)) as StoryPlan['story']
-    const plan = { seed, story, sickness: prng.pick(SICKNESSES), hitsController: prng.chance(0.5) }
+    const plan = {
+      seed,
+      story,
+      degradation: prng.pick(DEGRADATIONS),
+      hitsController: prng.chance(0.5),
+    }
     return {
       ...cluster,
       seed,
@@ -59,14 +64,19 @@ export const sick: Simulation<SickProfile> = {
 
 export async function runStory(plan: StoryPlan, trace: Trace): Promise<Outcome> {
   const { seed, hitsController } = plan
-  const { play, properties = {}, sickness = plan.sickness }: Story = STORIES[plan.story]
-  const scene = new SickScene({ nodes: 3, hasDefaultTimeouts: true, seed, trace, properties })
+  const { play, properties = {}, degradation = plan.degradation }: Story = STORIES[plan.story]
+  const scene = new DegradedScene({ nodes: 3, hasDefaultTimeouts: true, seed, trace, properties })
   const script = async (): Promise<void> => {
     await scene.begin()
     const [first, second] = scene.cluster.nodes.filter((node) => node !== scene.controller)
     const [hit, witness] = hitsController ? [scene.controller, first] : [first, scene.controller]
-    scene.watch(present(witness, 'a witness'), sickness)
-    await play({ scene, sickness, sick: present(hit, 'a node'), other: present(second, 'another') })
+    scene.watch(present(witness, 'a witness'), degradation)
+    await play({
+      scene,
+      degradation,
+      degraded: present(hit, 'a node'),
+      other: present(second, 'another'),
+    })
     await scene.end()
   }
   const failure = await failureOf(() => scene.play(script))
@@ -76,10 +86,15 @@ export async function runStory(plan: StoryPlan, trace: Trace): Promise<Outcome> 
 function runAmongFaults(profile: ClusterProfile, trace: Trace): Promise<Outcome> {
   const scenario = new ClusterScenario(profile, trace)
   const { world, cluster } = scenario
-  const prng = world.prng('sick disks')
+  const prng = world.prng('degraded disks')
   for (let count = 0; count < 2; count++) {
-    world.schedule(prng.int(2_000, RUN_MS / 2), 'a disk falls sick', () =>
-      sicken(prng.pick(cluster.nodes), LOG_DIR, prng.pick(SICKNESSES), prng.int(4_000, RUN_MS / 2)),
+    world.schedule(prng.int(2_000, RUN_MS / 2), 'a disk falls degraded', () =>
+      degrade(
+        prng.pick(cluster.nodes),
+        LOG_DIR,
+        prng.pick(DEGRADATIONS),
+        prng.int(4_000, RUN_MS / 2),
+      ),
     )
   }
   return scenario.run()

@@ -6,15 +6,18 @@ import type { StoryPlan } from './index.ts'
 import { STORIES } from './stories.ts'
 import type { Story } from './stories.ts'
 
-type Row = readonly [StoryPlan['story'], StoryPlan['sickness']]
+type Row = readonly [StoryPlan['story'], StoryPlan['degradation']]
 
 const ALL = (Object.keys(STORIES) as Row[0][]).flatMap((story) => {
-  const { sickness }: Story = STORIES[story]
-  return (sickness ? [sickness] : (['hanging', 'slow'] as const)).map((it): Row => [story, it])
+  const { degradation }: Story = STORIES[story]
+  return (degradation ? [degradation] : (['hanging', 'slow'] as const)).map((it): Row => [
+    story,
+    it,
+  ])
 })
 const TYPICAL: Row[] = [
-  ['a sick data dir', 'hanging'],
-  ['one sick disk', 'slow'],
+  ['a degraded data dir', 'hanging'],
+  ['one degraded disk', 'slow'],
   ['overloaded disks', 'slow'],
   ['stalls, and then a death', 'hanging'],
   ['a hang beside a slow disk', 'hanging'],
@@ -25,7 +28,7 @@ test(
   { tags: 'ci' },
   async () => {
     const story = 'a hang beside a slow disk'
-    const plan = { seed: 1305199885, story, sickness: 'hanging', hitsController: true } as const
+    const plan = { seed: 1305199885, story, degradation: 'hanging', hitsController: true } as const
     expect((await runStory(plan, Trace.none)).failure).toBeNull()
   },
 )
@@ -35,7 +38,7 @@ test(
   { tags: 'ci' },
   async () => {
     const story = 'a hang while a voter is behind'
-    const plan = { seed: 1, story, sickness: 'hanging', hitsController: false } as const
+    const plan = { seed: 1, story, degradation: 'hanging', hitsController: false } as const
     expect((await runStory(plan, Trace.none)).failure).toBeNull()
   },
 )
@@ -43,9 +46,9 @@ test(
 test.for(byDepth(TYPICAL, TYPICAL, ALL))(
   'a node leaves the in-sync set only where it may: %s, %s',
   { tags: 'ci' },
-  async ([story, sickness]) => {
+  async ([story, degradation]) => {
     const { failure } = await runStory(
-      { seed: 1, story, sickness, hitsController: true },
+      { seed: 1, story, degradation, hitsController: true },
       Trace.none,
     )
     expect(failure).toBeNull()

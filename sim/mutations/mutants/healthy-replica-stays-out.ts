@@ -1,16 +1,16 @@
 import type { Mutant } from '../mutant.ts'
 
-export const wellReplicaStaysAside: Mutant = {
-  name: 'well-replica-stays-aside',
+export const healthyReplicaStaysOut: Mutant = {
+  name: 'healthy-replica-stays-out',
   title: 'A replica whose disk has stalled stays out while only one is in sync, and that one dies',
   source: 'Highwater',
-  profile: 'sick',
+  profile: 'degraded',
   needs: ({ plan }) => plan?.story === 'stalls, and then a death',
   complaint: /^no writes:/,
   seeds: 5,
   patches: [
     {
-      file: 'src/replication/step-aside-driver.ts',
+      file: 'src/replication/disk-handover-driver.ts',
       find: "replicasToRemain(hangsNow ? 'hanging' : 'slow', ",
       replace: 'replicasToRemain(cause, ',
     },

@@ -10,7 +10,7 @@ import type { DiskReport, FailureDetector } from '../../liveness/index.ts'
 import type { LogManager } from '../../log/index.ts'
 import { endpointOf } from '../../metadata/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
-import type { SickDisk } from '../../replication/index.ts'
+import type { DegradedDisk } from '../../replication/index.ts'
 import { NodeConnection } from '../../rpc/index.ts'
 import type { NodeSecurity } from '../../security/node/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -26,7 +26,7 @@ const REQUEST_MS_MAX = 2_000
 /** An operation of the metadata log's dir that waits this long leaves the node with old metadata. */
 const STALLED_MS = 2 * HEARTBEAT_MS
 
-interface SickDisksOptions {
+interface DegradedDisksOptions {
   readonly io: Io
   readonly config: NodeConfig
   readonly security: NodeSecurity
@@ -35,22 +35,22 @@ interface SickDisksOptions {
   readonly metadata: MetadataFollower
   readonly quorum: Quorum
   readonly detector: FailureDetector
-  /** See `StepAside.review`. */
+  /** See `DiskHandover.review`. */
   readonly reviewReplicas: (mayLeave: boolean) => void
 }
 
-export class SickDisks {
-  readonly #options: SickDisksOptions
+export class DegradedDisks {
+  readonly #options: DegradedDisksOptions
   readonly #probes: readonly DiskProbe[]
   readonly #ofMetadata: DiskProbe | undefined
   readonly #peers: PeerDisks
   readonly #isEnabled: boolean
   #ticksLeft = 0
-  /** For how many ticks in a row this node or a peer has waited for records that lie on its sick disk. */
+  /** For how many ticks in a row this node or a peer has waited for records that lie on its degraded disk. */
   #unreadTicks = 0
   #isClosed = false
 
-  constructor(options: SickDisksOptions) {
+  constructor(options: DegradedDisksOptions) {
     const { io, config, logs, detector } = options
     this.#options = options
     this.#probes = logs.dirs.map((dir) => new DiskProbe(dir, io.clock, detector))
@@ -63,8 +63,8 @@ export class SickDisks {
     })
   }
 
-  /** See `StepAsideEnv.sickDiskOf`. */
-  sickDiskOf(logDir: string | null): SickDisk | null {
+  /** See `DiskHandoverEnv.degradedDiskOf`. */
+  degradedDiskOf(logDir: string | null): DegradedDisk | null {
     const paths = logDir === null ? this.#options.config.logDirs : [logDir]
     const all = paths.map((path) => this.#decidingProbeOf(path)?.health)
     const [health] = all
@@ -80,7 +80,7 @@ export class SickDisks {
         // A slow disk can take over from one that hangs, but not from another slow one.
         const isBetter = possible.every((it) => health.isWorseThan(it))
         if (isBetter && health.symptom === 'hanging') return 'better'
-        return possible.some((it) => it.isSick) ? 'sick' : isBetter ? 'better' : 'alike'
+        return possible.some((it) => it.isDegraded) ? 'degraded' : isBetter ? 'better' : 'alike'
       },
     }
   }
@@ -112,9 +112,9 @@ export class SickDisks {
     const own = this.#probes.find(({ dir }) => dir.path === logDir && dir.failure === null)
     const metadata = this.#ofMetadata?.health
     if (metadata?.verdict?.cause !== 'hanging') return own
-    const isSickNow =
+    const isDegradedNow =
       own !== undefined && own.health.verdict !== null && own.health.symptom !== null
-    return isSickNow && metadata.symptom !== 'hanging' ? own : this.#ofMetadata
+    return isDegradedNow && metadata.symptom !== 'hanging' ? own : this.#ofMetadata
   }
 
   #tick(): void {
@@ -164,19 +164,19 @@ export class SickDisks {
     if (this.#ofMetadata === undefined) return
     const { quorum } = this.#options
     const { health, dir } = this.#ofMetadata
-    const isSick = health.verdict !== null && health.symptom !== null
-    quorum.isDiskStalled = mayAct && (isSick || dir.waits.oldestWaitMs() >= STALLED_MS)
+    const isDegraded = health.verdict !== null && health.symptom !== null
+    quorum.isDiskStalled = mayAct && (isDegraded || dir.waits.oldestWaitMs() >= STALLED_MS)
     quorum.keepAlive()
     const isAwaited = !quorum.isCaughtUp || quorum.isReadingForPeer
-    this.#unreadTicks = isSick && isAwaited ? this.#unreadTicks + 1 : 0
-    if (!isSick) return
+    this.#unreadTicks = isDegraded && isAwaited ? this.#unreadTicks + 1 : 0
+    if (!isDegraded) return
     // A controller that cannot read its own log is of no use, however long an election takes.
     const isStuck = this.#unreadTicks > 1
     const isWorse = (peer: DiskReport): boolean =>
       isStuck ? health.isWorseThan(peer) : health.isWorseThanVoter(peer)
     const isBetter = (id: number): boolean =>
       this.#peers.of(id)?.some((it) => it.holdsMetadata && isWorse(it)) === true
-    quorum.stepAside(
+    quorum.handOverLeadership(
       quorum.peers.map(({ id }) => id).filter(isBetter),
       isStuck && health.symptom === 'hanging',
     )

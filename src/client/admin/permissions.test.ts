@@ -1,20 +1,20 @@
 import { expect, test } from 'vitest'
-import { ask, grant } from '../../../test/harness/rights/requests.ts'
+import { ask, grant } from '../../../test/harness/permissions/requests.ts'
 import { inWorld } from '../../queue/queue-world.fixture.ts'
 import {
-  checkClusterRights,
-  checkGroupRight,
+  checkClusterPermissions,
+  checkGroupPermission,
   checkMayCreateTopics,
-  checkTopicRights,
-} from './rights.ts'
+  checkTopicPermissions,
+} from './permissions.ts'
 import { createTopic } from './topics.ts'
 
 test(
   'a check before an operation names each missing permission, also to a user who may describe',
   inWorld(async (world) => {
     await createTopic(world.client(), { name: 'q', partitions: 1 })
-    const allow = async (...rights: string[]) => {
-      const creations = rights.map((it) =>
+    const allow = async (...permissions: string[]) => {
+      const creations = permissions.map((it) =>
         grant('alice', it, it.endsWith('CLUSTER') ? {} : { resourceName: 'q' }),
       )
       await ask(await world.admin(), 'CreateAcls', { creations })
@@ -23,10 +23,10 @@ test(
     const alice = world.client('alice')
     const lacks = async () => {
       const checks = await Promise.allSettled([
-        checkTopicRights(alice, 'act', ['q'], ['READ', 'DELETE']),
+        checkTopicPermissions(alice, 'act', ['q'], ['READ', 'DELETE']),
         checkMayCreateTopics(alice, 'act', ['q2']),
-        checkGroupRight(alice, 'act', 'q', 'DELETE'),
-        checkClusterRights(alice, 'act', ['ALTER']),
+        checkGroupPermission(alice, 'act', 'q', 'DELETE'),
+        checkClusterPermissions(alice, 'act', ['ALTER']),
       ])
       return checks.flatMap((it) =>
         it.status === 'rejected' ? (/lacks (.*)\. Nothing/.exec(it.reason)?.[1] ?? it.reason) : [],

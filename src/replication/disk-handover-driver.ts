@@ -20,13 +20,13 @@ import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import type { DiskVerdict, FailureDetector } from '../liveness/index.ts'
 import type { LogManager } from '../log/index.ts'
 import {
-  asideCauseOf,
+  diskFaultOf,
   blocksCatchingUp,
   replicasAwaitedBy,
   replicasToRemain,
 } from '../metadata/index.ts'
 import type {
-  AsideCause,
+  ReplicaDiskFault,
   BrokerSettings,
   MetadataImage,
   PartitionImage,
@@ -43,20 +43,23 @@ import type { EffectiveTopicConfig } from './policy.ts'
 const STAGGER_MS = 150
 
 /** A disk of this node that hangs or is slow, or has only recently become healthy again. */
-export interface SickDisk {
+export interface DegradedDisk {
   readonly cause: DiskVerdict['cause']
   readonly hangsNow: boolean
   /** How the disk of another replica compares with it. `unknown` if that broker does not answer. */
-  compare(brokerId: number, directoryId: Uuid | undefined): 'better' | 'sick' | 'alike' | 'unknown'
+  compare(
+    brokerId: number,
+    directoryId: Uuid | undefined,
+  ): 'better' | 'degraded' | 'alike' | 'unknown'
 }
 
-export interface StepAsideEnv {
+export interface DiskHandoverEnv {
   readonly logs: LogManager
   settings(): BrokerSettings
   /**
    * Null if the log dir is healthy. A log that has no log dir yet is degraded if all log dirs are.
    */
-  sickDiskOf?(logDir: string | null): SickDisk | null
+  degradedDiskOf?(logDir: string | null): DegradedDisk | null
   readonly nodeId: number
   readonly clock: Clock
   readonly telemetry: Telemetry
@@ -72,13 +75,13 @@ interface PartitionOwner {
   /** True if the controller has recently acknowledged a heartbeat of this broker as unfenced. */
   hasControllerLease(): boolean
   /** Reports the replica's log dir as offline, which removes the replica from the ISR. */
-  reportAside(topicId: Uuid, index: number, cause: AsideCause): void
-  /** Applies the metadata again, which reports the real log dir unless {@link StepAside.staysAside}. */
+  reportDiskFault(topicId: Uuid, index: number, cause: ReplicaDiskFault): void
+  /** Applies the metadata again, which reports the real log dir unless {@link DiskHandover.staysOutOfIsr}. */
   refresh(topicId: Uuid, index: number): void
 }
 
-export class StepAside {
-  readonly #env: StepAsideEnv
+export class DiskHandover {
+  readonly #env: DiskHandoverEnv
   readonly #owner: PartitionOwner
   /** The timers of the replicas that are about to leave, by `partitionKey`. */
   readonly #timers = new Map<string, Timer>()
@@ -89,7 +92,7 @@ export class StepAside {
    */
   readonly #progressAtLastExit = new Map<string, string>()
 
-  constructor(env: StepAsideEnv, owner: PartitionOwner) {
+  constructor(env: DiskHandoverEnv, owner: PartitionOwner) {
     this.#env = env
     this.#owner = owner
   }
@@ -123,14 +126,14 @@ export class StepAside {
     for (const topic of this.#env.image().topics) {
       for (const image of topic.partitions) {
         if (!image.replicas.includes(nodeId)) continue
-        const current = asideCauseOf(image, nodeId)
-        if (current !== null && !this.staysAside(topic.name, image)) {
+        const current = diskFaultOf(image, nodeId)
+        if (current !== null && !this.staysOutOfIsr(topic.name, image)) {
           this.#owner.refresh(topic.id, image.index)
           continue
         }
         const cause = mayLeave ? this.#causeToLeave(topic, image) : null
         if (cause !== null && cause !== current)
-          this.#owner.reportAside(topic.id, image.index, cause)
+          this.#owner.reportDiskFault(topic.id, image.index, cause)
       }
     }
   }
@@ -138,12 +141,12 @@ export class StepAside {
   /**
    * True if the replica has taken itself out of the ISR, and must not report its real log dir yet.
    */
-  staysAside(topic: string, image: PartitionImage): boolean {
+  staysOutOfIsr(topic: string, image: PartitionImage): boolean {
     const { nodeId } = this.#env
-    if (asideCauseOf(image, nodeId) === null || image.isr.includes(nodeId)) return false
-    const disk = this.#sickDiskOf(topic, image)
+    if (diskFaultOf(image, nodeId) === null || image.isr.includes(nodeId)) return false
+    const disk = this.#degradedDiskOf(topic, image)
     if (disk === null || image.leader < 0) return false
-    const sound = this.#compareWithIsr(disk, image).filter((other) => other !== 'sick')
+    const sound = this.#compareWithIsr(disk, image).filter((other) => other !== 'degraded')
     return disk.hangsNow || sound.length >= this.#replicasToRemain(disk, topic, image)
   }
 
@@ -157,8 +160,8 @@ export class StepAside {
     for (const timer of this.#timers.values()) timer.cancel()
   }
 
-  #causeToLeave({ name }: TopicImage, image: PartitionImage): AsideCause | null {
-    const disk = this.#sickDiskOf(name, image)
+  #causeToLeave({ name }: TopicImage, image: PartitionImage): ReplicaDiskFault | null {
+    const disk = this.#degradedDiskOf(name, image)
     if (disk === null || image.leader < 0) return null
     const others = this.#compareWithIsr(disk, image)
     // That broker is dead, or runs software which would let this replica rejoin at once.
@@ -174,16 +177,20 @@ export class StepAside {
     return handsOver ? 'hanging' : null
   }
 
-  #sickDiskOf(topic: string, { index }: PartitionImage): SickDisk | null {
-    return this.#env.sickDiskOf?.(this.#env.logs.get(topic, index)?.logDir ?? null) ?? null
+  #degradedDiskOf(topic: string, { index }: PartitionImage): DegradedDisk | null {
+    return this.#env.degradedDiskOf?.(this.#env.logs.get(topic, index)?.logDir ?? null) ?? null
   }
 
-  #compareWithIsr(disk: SickDisk, { isr, replicas, directories }: PartitionImage) {
+  #compareWithIsr(disk: DegradedDisk, { isr, replicas, directories }: PartitionImage) {
     const others = isr.filter((id) => id !== this.#env.nodeId)
     return others.map((id) => disk.compare(id, directories[replicas.indexOf(id)]))
   }
 
-  #replicasToRemain({ cause, hangsNow }: SickDisk, topic: string, image: PartitionImage): number {
+  #replicasToRemain(
+    { cause, hangsNow }: DegradedDisk,
+    topic: string,
+    image: PartitionImage,
+  ): number {
     // A slow disk may stay slow for ever, and a move to it must end.
     if (cause === 'slow' && replicasAwaitedBy(image).includes(this.#env.nodeId)) return Infinity
     const { minInsyncReplicas } = this.#env.effectiveConfigOf(topic, image)
@@ -195,7 +202,7 @@ export class StepAside {
     const image = this.#partitionImageIfMayLeaveIsr(topicId, index)
     if (image === null || this.#progressKeyOf(topicId, image) !== progress) return
     this.#progressAtLastExit.set(partitionKey(topicId, index), progress)
-    this.#owner.reportAside(topicId, index, 'full')
+    this.#owner.reportDiskFault(topicId, index, 'full')
     const partition = partitionName(this.#env.image().topics.byId(topicId)?.name ?? '', index)
     const message = `This broker is leaving the ISR of ${partition}: the disk is full`
     this.#env.telemetry.log('info', 'replica.disk.full', message, { partition })

@@ -1,8 +1,8 @@
-"""librdkafka in sick-disk.ts, with default settings: two producers and a consumer group.
+"""librdkafka in degraded-disk.ts, with default settings: two producers and a consumer group.
 
-    python sick-disk-load.py BOOTSTRAP SECONDS
+    python degraded-disk-load.py BOOTSTRAP SECONDS
 
-sick-disk-clients.ts describes the lines that it prints.
+degraded-disk-clients.ts describes the lines that it prints.
 """
 import os
 import sys

@@ -3,7 +3,7 @@
  * their usual speed again within 20 s, while the fault lasts. Nothing may be lost, and the node must
  * come back by itself.
  *
- *     node test/soak/sick-disk.ts [--role follower,leader,controller] [--fault hang,slow] [--events]
+ *     node test/soak/degraded-disk.ts [--role follower,leader,controller] [--fault hang,slow] [--events]
  *
  * A `follower` leads nothing. A `leader` leads every partition, so it is also every coordinator. A
  * `controller` does that too, and is the active controller. `--events` prints what the nodes and
@@ -20,8 +20,8 @@ import { run, runOk } from '../harness/processes.ts'
 import { CLOUD_LIMITS } from '../harness/volume.ts'
 import { choiceOf } from './flags.ts'
 import type { Note } from './rounds.ts'
-import { Clients } from './sick-disk-clients.ts'
-import type { Write } from './sick-disk-clients.ts'
+import { Clients } from './degraded-disk-clients.ts'
+import type { Write } from './degraded-disk-clients.ts'
 import { NODE_IDS, withVolumeCluster } from './volume-cluster.ts'
 import type { VolumeCluster } from './volume-cluster.ts'
 
@@ -40,7 +40,7 @@ interface Options {
   readonly notesEvents?: boolean
 }
 
-export function sickDisk(options: Options, note: Note): Promise<void> {
+export function degradedDisk(options: Options, note: Note): Promise<void> {
   return withVolumeCluster({ limits: CLOUD_LIMITS }, async (scene) => {
     const clients = new Clients(scene.client, scene.cluster.bootstrap)
     try {
@@ -155,7 +155,7 @@ if (import.meta.main) {
   })
   for (const role of values.role.split(',').map((it) => choiceOf('role', it, ROLES))) {
     for (const fault of values.fault.split(',').map((it) => choiceOf('fault', it, FAULTS))) {
-      await sickDisk({ role, fault, notesEvents: values.events }, console.log).catch(
+      await degradedDisk({ role, fault, notesEvents: values.events }, console.log).catch(
         (error: unknown) => {
           console.error(error)
           process.exitCode = 1

@@ -1,5 +1,5 @@
 /**
- * The rights that each API needs, written down independently of src/server/handlers.
+ * The permissions that each API needs, written down independently of src/server/handlers.
  * `npm test` holds Highwater to this table, and `npm run test:apache` holds Apache Kafka to it.
  */
 import { countingTopology } from '../streams.ts'
@@ -12,16 +12,16 @@ export type Need = `${Operation} ${ResourceType}`
 
 export interface Case {
   readonly api: string
-  /** Together these rights allow the request. Without any one of them it is refused. */
+  /** Together these permissions allow the request. Without any one of them it is refused. */
   readonly needs: readonly Need[]
   readonly fields?: Fields
   readonly since?: number
   readonly until?: number
   /** Default: only at a broker. */
   readonly at?: 'controller' | 'both'
-  /** The error code of a refusal, if it does not follow from the type of the missing right. */
+  /** The error code of a refusal, if it does not follow from the type of the missing permission. */
   readonly code?: number
-  /** Without a right, the response leaves this name out. It need not have an error. */
+  /** Without a permission, the response leaves this name out. It need not have an error. */
   readonly hides?: string
 }
 

@@ -1,10 +1,10 @@
 import type { Mutant } from '../mutant.ts'
 import { hasOneNode } from '../needs.ts'
 
-export const fetchOutlivesItsRight: Mutant = {
-  name: 'fetch-outlives-its-right',
+export const fetchOutlivesItsPermission: Mutant = {
+  name: 'fetch-outlives-its-permission',
   title:
-    'A waiting Fetch is authorized only once, and gets records written after its right was removed',
+    'A waiting Fetch is authorized only once, and gets records written after its permission was removed',
   source: 'CWE-367',
   profile: 'security',
   needs: hasOneNode,

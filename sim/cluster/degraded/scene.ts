@@ -1,7 +1,7 @@
 /** Three nodes with default timeouts, a writer for each partition, and the rules of all stories. */
 import { partitionName, present } from '../../../src/base/index.ts'
 import type { TopicPartition } from '../../../src/base/index.ts'
-import { asideCauseOf, OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
+import { diskFaultOf, OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import type { PartitionImage } from '../../../src/metadata/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { buildBatch } from '../../../src/records/index.ts'
@@ -9,7 +9,7 @@ import { Violation } from '../../violation.ts'
 import type { ClusterNode } from '../cluster.ts'
 import { createTopic, expectOneOf, readCommitted, stableOffset } from '../transactions/requests.ts'
 import { Scene } from '../transactions/scene.ts'
-import type { Sickness } from './faults.ts'
+import type { Degradation } from './faults.ts'
 
 /** Each has a partition on every node. */
 const TOPICS = [
@@ -25,7 +25,7 @@ const QUICK_MS = 100
 export type Placed = TopicPartition &
   PartitionImage & { readonly name: string; readonly minIsr: number }
 
-export class SickScene extends Scene {
+export class DegradedScene extends Scene {
   /** How often each partition has lost an in-sync replica or changed its leader. */
   readonly moves = new Map<string, number>()
   readonly #acknowledged = new Map<string, string[]>()
@@ -72,7 +72,7 @@ export class SickScene extends Scene {
   }
 
   /** Counts {@link moves} from now on, and checks how far in-sync sets shrink, as one node sees it. */
-  watch({ running }: ClusterNode, sickness: Sickness): void {
+  watch({ running }: ClusterNode, degradation: Degradation): void {
     let known = new Map(this.partitions.map((it) => [it.name, it]))
     running?.metadata.onChange(() => {
       const { partitions } = this
@@ -81,8 +81,8 @@ export class SickScene extends Scene {
         if (it.isr.length >= isr.length && it.leader === leader) continue
         this.moves.set(it.name, (this.moves.get(it.name) ?? 0) + 1)
         // Kafka's own rules, for brokers that are down or lag for 30 s, know no such limit.
-        const hasSteppedAside = isr.some((id) => asideCauseOf(it, id) !== null)
-        if (hasSteppedAside && it.isr.length < floorOf(it, sickness))
+        const hasReportedDiskFault = isr.some((id) => diskFaultOf(it, id) !== null)
+        if (hasReportedDiskFault && it.isr.length < floorOf(it, degradation))
           this.world.fail(new Violation('too few replicas', `${it.name} has ${it.isr.join()}`))
       }
       known = new Map(partitions.map((it) => [it.name, it]))
@@ -168,6 +168,6 @@ export class SickScene extends Scene {
 }
 
 /** The fewest in-sync replicas that must remain when a replica leaves because of its disk. */
-export function floorOf({ minIsr }: Placed, sickness: Sickness): number {
-  return Math.max(minIsr, sickness === 'slow' ? 2 : 1)
+export function floorOf({ minIsr }: Placed, degradation: Degradation): number {
+  return Math.max(minIsr, degradation === 'slow' ? 2 : 1)
 }

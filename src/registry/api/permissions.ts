@@ -4,7 +4,7 @@ import type { HttpCaller } from '../../http/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
 import { RegistryRefusal } from '../errors.ts'
 
-export class Rights {
+export class Permissions {
   readonly #visitor: HttpCaller | null
 
   /** @param visitor null where the port asks nobody who they are */

@@ -1,5 +1,5 @@
-/** One simulated node with an authorizer and a backup, whose user `alice` has exactly the rights that a test gives. */
-import { ask, grant } from '../../test/harness/rights/requests.ts'
+/** One simulated node with an authorizer and a backup, whose user `alice` has exactly the permissions that a test gives. */
+import { ask, grant } from '../../test/harness/permissions/requests.ts'
 import { ArchiveReader } from '../archive/index.ts'
 import { restoreTopics } from '../backup/topic/index.ts'
 import { QueueWorld } from '../queue/queue-world.fixture.ts'
@@ -18,37 +18,37 @@ export function onTopics(operations: string, ...topics: string[]): string[] {
 }
 
 /** What the manual gives a program. */
-export function programRights(name = 'log'): string[] {
+export function programPermissions(name = 'log'): string[] {
   return onTopics('CREATE READ WRITE DELETE DESCRIBE_CONFIGS', name, `${name}.meta`)
 }
 
 /** What the manual asks for a restore. */
-export function restoreRights(name = 'log'): string[] {
+export function restorePermissions(name = 'log'): string[] {
   const operations = 'CREATE READ WRITE DESCRIBE_CONFIGS ALTER_CONFIGS'
   return ['ALTER CLUSTER kafka-cluster', ...onTopics(operations, name, `${name}.meta`)]
 }
 
-export class RightsWorld extends QueueWorld {
+export class PermissionsWorld extends QueueWorld {
   /** The machine with the directories. */
   readonly host = this.world.machine('host', { disk: { mayStopLoops: true } })
   readonly #store = new SimStore(this.io.clock)
 
-  /** Runs a test in simulated time. Alice begins with a program's rights on the log `log`. */
-  static with(test: (world: RightsWorld) => Promise<void>, { hasBackup = false } = {}) {
+  /** Runs a test in simulated time. Alice begins with a program's permissions on the log `log`. */
+  static with(test: (world: PermissionsWorld) => Promise<void>, { hasBackup = false } = {}) {
     return (): Promise<void> => {
-      const world = new RightsWorld()
+      const world = new PermissionsWorld()
       const node = world.node(1)
       node.openObjectStore = () => Promise.resolve(world.#store.handle(node.process.io.clock))
       const backup = { 'backup.url': 's3://bucket/x', 'backup.interval.ms': '1000' }
       return world.run(async () => {
         await world.start(1, hasBackup ? backup : {})
-        await world.allowOnly(programRights())
+        await world.allowOnly(programPermissions())
         await test(world)
       })
     }
   }
 
-  async allowOnly(rights: readonly string[]): Promise<void> {
+  async allowOnly(permissions: readonly string[]): Promise<void> {
     const admin = await this.admin()
     const all = {
       resourceTypeFilter: ANY,
@@ -60,9 +60,9 @@ export class RightsWorld extends QueueWorld {
       hostFilter: null,
     }
     await ask(admin, 'DeleteAcls', { filters: [all] })
-    const creations = rights.map((right) =>
-      grant('alice', right, {
-        resourceName: right.split(' ')[2],
+    const creations = permissions.map((permission) =>
+      grant('alice', permission, {
+        resourceName: permission.split(' ')[2],
         resourcePatternType: patternTypes.LITERAL,
       }),
     )

@@ -1,5 +1,5 @@
 /**
- * An operation of several steps checks its rights before the first.
+ * An operation of several steps checks its permissions before the first.
  *
  * @module-tag ci
  */
@@ -13,14 +13,19 @@ import { deleteQueue } from '../queue/admin/queues.ts'
 import { layoutOf } from '../queue/storage/layout.ts'
 import { LIST } from './log-world.fixture.ts'
 import { moveToCluster, moveToDirectory } from './move/move.ts'
-import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
+import {
+  onTopics,
+  programPermissions,
+  restorePermissions,
+  PermissionsWorld,
+} from './permissions-world.fixture.ts'
 
 interface Operation {
   readonly title: string
   /** As the manual lists them. */
-  readonly rights: (name: string) => string[]
+  readonly permissions: (name: string) => string[]
   /** Resolves with the operation itself. */
-  readonly prepare: (world: RightsWorld, name: string) => Promise<() => Promise<unknown>>
+  readonly prepare: (world: PermissionsWorld, name: string) => Promise<() => Promise<unknown>>
   readonly hasBackup?: boolean
 }
 
@@ -35,7 +40,7 @@ async function fill(list: {
   await list.close()
 }
 
-async function finishOneJob(world: RightsWorld, name: string): Promise<void> {
+async function finishOneJob(world: PermissionsWorld, name: string): Promise<void> {
   const queue = await world.open(name)
   await queue.add('job')
   await new Promise((resolve) => queue.work(resolve))
@@ -43,7 +48,7 @@ async function finishOneJob(world: RightsWorld, name: string): Promise<void> {
 }
 
 const queueTopics = (name: string): string[] => [name, `${name}.delayed`, `dlq.${name}`]
-const queueRights = (name: string, onGroups: string): string[] => [
+const queuePermissions = (name: string, onGroups: string): string[] => [
   ...onTopics('DESCRIBE DESCRIBE_CONFIGS DELETE', ...queueTopics(name)),
   `DESCRIBE_CONFIGS GROUP ${name}`,
   ...[name, `${name}.delayed`].flatMap((it) => [`DESCRIBE GROUP ${it}`, `${onGroups} GROUP ${it}`]),
@@ -52,7 +57,7 @@ const queueRights = (name: string, onGroups: string): string[] => [
 const OPERATIONS: readonly Operation[] = [
   {
     title: 'log move --to',
-    rights: programRights,
+    permissions: programPermissions,
     async prepare(world, name) {
       const { io, path } = world.moveOptions(`/${name}`)
       await fill(await openStateMachine(path, { ...LIST, io, journalBytes: 0 }))
@@ -61,7 +66,7 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: 'log move --from',
-    rights: (name) => [...programRights(name), ...onTopics('ALTER_CONFIGS', name)],
+    permissions: (name) => [...programPermissions(name), ...onTopics('ALTER_CONFIGS', name)],
     async prepare(world, name) {
       await fill(await world.openList({}, name))
       return () => moveToDirectory(world.moveOptions(`/${name}`, name))
@@ -69,7 +74,7 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: 'log delete',
-    rights: programRights,
+    permissions: programPermissions,
     async prepare(world, name) {
       await world.commit('a', name)
       return () => world.deleteLog(name)
@@ -77,7 +82,7 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: "a machine's erase",
-    rights: programRights,
+    permissions: programPermissions,
     async prepare(world, name) {
       await world.commit('a', name)
       return async () => {
@@ -89,7 +94,7 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: 'backup restore --log',
-    rights: (name) => [...restoreRights(name), 'READ GROUP audit'],
+    permissions: (name) => [...restorePermissions(name), 'READ GROUP audit'],
     hasBackup: true,
     async prepare(world, name) {
       await world.commit('a', name)
@@ -111,7 +116,7 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: 'backup restore --queue',
-    rights: (name) => [
+    permissions: (name) => [
       `READ GROUP ${name}`,
       `ALTER_CONFIGS GROUP ${name}`,
       `READ GROUP ${name}.delayed`,
@@ -130,7 +135,7 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: 'queue delete',
-    rights: (name) => [...queueRights(name, 'DELETE'), `ALTER_CONFIGS GROUP ${name}`],
+    permissions: (name) => [...queuePermissions(name, 'DELETE'), `ALTER_CONFIGS GROUP ${name}`],
     async prepare(world, name) {
       await finishOneJob(world, name)
       return () => deleteQueue(world.client('alice'), layoutOf(name))
@@ -138,8 +143,8 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: "a queue's erase",
-    rights: (name) => [
-      ...queueRights(name, 'READ'),
+    permissions: (name) => [
+      ...queuePermissions(name, 'READ'),
       ...onTopics('WRITE', ...queueTopics(name)),
       ...onTopics('READ', name, `${name}.delayed`),
       ...onTopics('READ', ...['', '.meta', '.history'].map((it) => `${name}.queue-state${it}`)),
@@ -159,7 +164,7 @@ const OPERATIONS: readonly Operation[] = [
 ]
 
 /** The topics of a log or a queue with their offsets, and the marker of a move. */
-async function footprint(world: RightsWorld, name: string): Promise<unknown[]> {
+async function footprint(world: PermissionsWorld, name: string): Promise<unknown[]> {
   const client = world.client()
   const topics = (await describeTopics(client, null)).filter((it) => it.name.includes(name))
   const offsets = await listStartAndEndOffsets(
@@ -172,29 +177,31 @@ async function footprint(world: RightsWorld, name: string): Promise<unknown[]> {
 }
 
 test.for(OPERATIONS.slice(0, byDepth(4, 4, Infinity)))(
-  'without any one of its rights, $title succeeds or changes nothing, and with all it succeeds',
-  ({ rights, prepare, hasBackup = false }) =>
-    RightsWorld.with(
+  'without any one of its permissions, $title succeeds or changes nothing, and with all it succeeds',
+  ({ permissions, prepare, hasBackup = false }) =>
+    PermissionsWorld.with(
       async (world) => {
         let count = 0
         const begin = async () => {
           const name = `log-${count++}-`
-          await world.allowOnly(programRights(name))
+          await world.allowOnly(programPermissions(name))
           return { name, operate: await prepare(world, name), before: await footprint(world, name) }
         }
         let scene = await begin()
-        // Other rights imply DESCRIBE, so leaving it out shows nothing.
-        for (const [index, right] of rights('log').entries()) {
-          if (right.startsWith('DESCRIBE ')) continue
-          await world.allowOnly(rights(scene.name).toSpliced(index, 1))
+        // Other permissions imply DESCRIBE, so leaving it out shows nothing.
+        for (const [index, permission] of permissions('log').entries()) {
+          if (permission.startsWith('DESCRIBE ')) continue
+          await world.allowOnly(permissions(scene.name).toSpliced(index, 1))
           const failure = await scene.operate().then(() => null, String)
           if (failure === null) scene = await begin()
           else {
-            expect(failure, right).toMatch(/AUTHORIZATION_FAILED|rights/)
-            expect(await footprint(world, scene.name), `${right}: ${failure}`).toEqual(scene.before)
+            expect(failure, permission).toMatch(/AUTHORIZATION_FAILED|permissions/)
+            expect(await footprint(world, scene.name), `${permission}: ${failure}`).toEqual(
+              scene.before,
+            )
           }
         }
-        await world.allowOnly(rights(scene.name))
+        await world.allowOnly(permissions(scene.name))
         await scene.operate()
         expect(await footprint(world, scene.name)).not.toEqual(scene.before)
       },

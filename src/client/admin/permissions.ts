@@ -14,7 +14,7 @@ import {
 } from '../../protocol/index.ts'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { MissingRightError } from '../errors.ts'
+import { MissingPermissionError } from '../errors.ts'
 import { askCoordinator } from './groups.ts'
 import { createTopics } from './topics.ts'
 
@@ -28,7 +28,7 @@ const BITS = {
   DESCRIBE_CONFIGS: 10,
   ALTER_CONFIGS: 11,
 }
-type Right = keyof typeof BITS
+type Permission = keyof typeof BITS
 
 /** From version 6 on, DescribeGroups answers only for classic groups. */
 const ANY_GROUP_VERSION = 5
@@ -38,11 +38,11 @@ const ANY_GROUP_VERSION = 5
  *
  * @param action follows "Cannot"
  */
-export async function checkTopicRights(
+export async function checkTopicPermissions(
   client: ClusterClient,
   action: string,
   names: readonly string[],
-  rights: readonly Right[],
+  permissions: readonly Permission[],
 ): Promise<void> {
   const { topics } = await withRetries(client, () =>
     client.send(MetadataRequest, MetadataResponse, {
@@ -55,14 +55,14 @@ export async function checkTopicRights(
   const lacks = topics.flatMap(({ name, errorCode, topicAuthorizedOperations: bits }) => {
     const missing =
       errorCode === TOPIC_AUTHORIZATION_FAILED
-        ? rights
-        : rights.filter((it) => isMissingRight(it, bits))
+        ? permissions
+        : permissions.filter((it) => isMissingPermission(it, bits))
     return missing.length === 0 ? [] : [`${missing.join(', ')} on topic '${name}'`]
   })
   if (lacks.length > 0) throw refusal(TOPIC_AUTHORIZATION_FAILED, action, lacks.join(', and '))
 }
 
-/** As {@link checkTopicRights}, but by a trial, because CREATE on the cluster is enough too. */
+/** As {@link checkTopicPermissions}, but by a trial, because CREATE on the cluster is enough too. */
 export async function checkMayCreateTopics(
   client: ClusterClient,
   action: string,
@@ -78,11 +78,11 @@ export async function checkMayCreateTopics(
 }
 
 /** Throws KafkaError GROUP_AUTHORIZATION_FAILED. */
-export async function checkGroupRight(
+export async function checkGroupPermission(
   client: ClusterClient,
   action: string,
   group: string,
-  right: Right,
+  permission: Permission,
 ): Promise<void> {
   const request = { groups: [group], includeAuthorizedOperations: true }
   const { groups } = await askCoordinator(client, group, (node) =>
@@ -92,16 +92,19 @@ export async function checkGroupRight(
   )
   const { GROUP_AUTHORIZATION_FAILED } = errorCodes
   for (const { errorCode, authorizedOperations } of groups) {
-    if (errorCode === GROUP_AUTHORIZATION_FAILED || isMissingRight(right, authorizedOperations))
-      throw refusal(GROUP_AUTHORIZATION_FAILED, action, `${right} on group '${group}'`)
+    if (
+      errorCode === GROUP_AUTHORIZATION_FAILED ||
+      isMissingPermission(permission, authorizedOperations)
+    )
+      throw refusal(GROUP_AUTHORIZATION_FAILED, action, `${permission} on group '${group}'`)
   }
 }
 
 /** Throws KafkaError CLUSTER_AUTHORIZATION_FAILED. */
-export async function checkClusterRights(
+export async function checkClusterPermissions(
   client: ClusterClient,
   action: string,
-  rights: ReadonlyArray<'ALTER' | 'ALTER_CONFIGS'>,
+  permissions: ReadonlyArray<'ALTER' | 'ALTER_CONFIGS'>,
 ): Promise<void> {
   const { clusterAuthorizedOperations: bits } = await withRetries(client, () =>
     client.send(DescribeClusterRequest, DescribeClusterResponse, {
@@ -109,7 +112,9 @@ export async function checkClusterRights(
     }),
   )
   // ALTER implies DESCRIBE, without which a caller is shown no operations.
-  const missing = rights.filter((it) => (bits === 0 && it === 'ALTER') || isMissingRight(it, bits))
+  const missing = permissions.filter(
+    (it) => (bits === 0 && it === 'ALTER') || isMissingPermission(it, bits),
+  )
   if (missing.length > 0)
     throw refusal(
       errorCodes.CLUSTER_AUTHORIZATION_FAILED,
@@ -119,11 +124,15 @@ export async function checkClusterRights(
 }
 
 /** Whoever gets a description may describe, so bits without DESCRIBE say nothing. */
-export function isMissingRight(right: Right, bits: number): boolean {
-  const has = (it: Right): boolean => (bits & (1 << BITS[it])) !== 0
-  return has('DESCRIBE') && !has(right)
+export function isMissingPermission(permission: Permission, bits: number): boolean {
+  const has = (it: Permission): boolean => (bits & (1 << BITS[it])) !== 0
+  return has('DESCRIBE') && !has(permission)
 }
 
-function refusal(errorCode: number, action: string, lacks: string): MissingRightError {
-  return new MissingRightError(errorCode, action, `this user lacks ${lacks}. Nothing was changed`)
+function refusal(errorCode: number, action: string, lacks: string): MissingPermissionError {
+  return new MissingPermissionError(
+    errorCode,
+    action,
+    `this user lacks ${lacks}. Nothing was changed`,
+  )
 }

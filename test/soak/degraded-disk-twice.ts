@@ -2,7 +2,7 @@
  * A second fault comes while a node remembers that its volume has hung. librdkafka's writes, with
  * default settings, must go on soon after it, and nothing may be lost.
  *
- *     node test/soak/sick-disk-twice.ts [--second death,hang,…] [--events]
+ *     node test/soak/degraded-disk-twice.ts [--second death,hang,…] [--events]
  *
  * - `death`: two replicas, and `min.insync.replicas=1`. The follower's volume stalls for 4 s. Ten
  *   seconds later the leader is killed.
@@ -23,7 +23,7 @@ import { Child } from '../harness/processes.ts'
 import { CLOUD_LIMITS } from '../harness/volume.ts'
 import { choiceOf } from './flags.ts'
 import type { Note } from './rounds.ts'
-import type { Write } from './sick-disk-clients.ts'
+import type { Write } from './degraded-disk-clients.ts'
 import { NODE_IDS, withVolumeCluster } from './volume-cluster.ts'
 import type { VolumeCluster } from './volume-cluster.ts'
 
@@ -37,7 +37,7 @@ const LIMITS = {
   'hang-beside-very-slow': { latencyMs: 500, gapMsMax: 25_000 },
 }
 
-/** `sick-disk-load.py` writes to these. */
+/** `degraded-disk-load.py` writes to these. */
 const TOPICS = ['librdkafka', 'librdkafka-flushed']
 const WATCH_MS = 30_000
 const PATIENCE_MS = 120_000
@@ -47,7 +47,10 @@ interface Options {
   readonly notesEvents?: boolean
 }
 
-export async function sickDiskTwice({ second, notesEvents }: Options, note: Note): Promise<void> {
+export async function degradedDiskTwice(
+  { second, notesEvents }: Options,
+  note: Note,
+): Promise<void> {
   const [python = ''] = await required(installConfluentKafka())
   await withVolumeCluster({ limits: CLOUD_LIMITS }, async (scene) => {
     const { cluster, client } = scene
@@ -62,7 +65,7 @@ export async function sickDiskTwice({ second, notesEvents }: Options, note: Note
       }
       await client.createTopic(topic, { assignments: [replicas], configs })
     }
-    const script = join(import.meta.dirname, 'sick-disk-load.py')
+    const script = join(import.meta.dirname, 'degraded-disk-load.py')
     const load = new Child(python, [script, cluster.bootstrap, '600'])
     try {
       const writes = writesOf(load)
@@ -148,7 +151,7 @@ if (import.meta.main) {
   })
   for (const name of values.second.split(',')) {
     const second = choiceOf('second', name, SECOND_FAULTS)
-    await sickDiskTwice({ second, notesEvents: values.events }, console.log).catch(
+    await degradedDiskTwice({ second, notesEvents: values.events }, console.log).catch(
       (error: unknown) => {
         console.error(error)
         process.exitCode = 1

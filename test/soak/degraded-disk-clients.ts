@@ -1,5 +1,5 @@
 /**
- * The clients of `sick-disk.ts`, which run side by side. Each writer waits for one write, pauses for
+ * The clients of `degraded-disk.ts`, which run side by side. Each writer waits for one write, pauses for
  * 50 ms, and goes on with the next number. For each that has succeeded it prints `CLIENT NUMBER
  * START_MS END_MS`. So do the queue's worker, and the consumer group once it has committed.
  */
@@ -10,7 +10,7 @@ import type { TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
 import { required } from '../harness/install.ts'
 import { Child } from '../harness/processes.ts'
-import { openNumbers } from './sick-disk-load.ts'
+import { openNumbers } from './degraded-disk-load.ts'
 
 /** Each writes to a topic of its name. */
 const PRODUCERS = ['librdkafka', 'kafkajs', 'java'].flatMap((it) => [it, `${it}-flushed`])
@@ -44,7 +44,7 @@ export class Clients {
     }
     const [python = ''] = await required(installConfluentKafka())
     const args = [this.#bootstrap, String(SECONDS_MAX)]
-    const load = join(import.meta.dirname, 'sick-disk-load')
+    const load = join(import.meta.dirname, 'degraded-disk-load')
     this.#children.push(
       await startJava('SteadyWriter', args),
       new Child(python, [`${load}.py`, ...args]),

@@ -1,7 +1,7 @@
 /** Who may change the dynamic settings that decide who logs in. */
 import { expect, test } from 'vitest'
-import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
-import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
+import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 
 const JAAS = 'listener.name.users.plain.sasl.jaas.config'
 const USERS = 'PlainLoginModule required user_alice="secret" user_ANONYMOUS="mine";'

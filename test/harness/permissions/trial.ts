@@ -1,4 +1,4 @@
-/** Sends each case of the table to a running node, as users with and without the rights. */
+/** Sends each case of the table to a running node, as users with and without the permissions. */
 import type { Io } from '../../../src/io/index.ts'
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import { apiNamed, ask, errorsIn, grant, valuesIn } from './requests.ts'
@@ -16,12 +16,12 @@ const REFUSALS: Readonly<Record<string, number>> = {
 }
 
 interface Attempt {
-  readonly rights: readonly string[]
+  readonly permissions: readonly string[]
   /** The error code that is due; 0 if the request must be allowed. */
   readonly code: number
 }
 
-/** No rights; each right in turn missing or weakened to DESCRIBE; and at last all of them. */
+/** No permissions; each permission in turn missing or weakened to DESCRIBE; and at last all of them. */
 function attemptsOf({ needs, code }: Case): Attempt[] {
   const refused = needs.flatMap((need, index) => {
     const [operation, type = ''] = need.split(' ')
@@ -30,17 +30,17 @@ function attemptsOf({ needs, code }: Case): Attempt[] {
       ...(index === 0 ? [[]] : []),
       needs.toSpliced(index, 1, ...(weaker as typeof needs)),
     ]
-    return lists.map((rights) => ({ rights, code: code ?? REFUSALS[type] ?? -1 }))
+    return lists.map((permissions) => ({ permissions, code: code ?? REFUSALS[type] ?? -1 }))
   })
-  return [...refused, { rights: needs, code: 0 }]
+  return [...refused, { permissions: needs, code: 0 }]
 }
 
-const userWith = (rights: readonly string[]): string =>
-  `may_${rights.join('_').replaceAll(' ', '_')}`
+const userWith = (permissions: readonly string[]): string =>
+  `may_${permissions.join('_').replaceAll(' ', '_')}`
 
-/** One user for each combination of rights. */
+/** One user for each combination of permissions. */
 export const trialUsers = new Map(
-  cases.flatMap(attemptsOf).map(({ rights }) => [userWith(rights), rights]),
+  cases.flatMap(attemptsOf).map(({ permissions }) => [userWith(permissions), permissions]),
 )
 
 export interface TrialResult {
@@ -71,7 +71,7 @@ export async function runTrial(
   for (const [index, one] of cases.entries()) {
     for (const attempt of attemptsOf(one)) {
       for (const listener of listenersOf(one)) {
-        const user = userWith(attempt.rights)
+        const user = userWith(attempt.permissions)
         const connection = await logIn(await connect(listener), user)
         for (const version of versionsOf(one, connection, listener)) {
           const title = `case ${index}: ${one.api} v${version} at ${listener} as ${user}`
@@ -138,7 +138,9 @@ async function prepare({ clock }: Pick<Io, 'clock'>, admin: NodeConnection): Pro
       await new Promise<void>((resolve) => clock.after(100, resolve))
     }
   }
-  const creations = [...trialUsers].flatMap(([user, rights]) => rights.map((it) => grant(user, it)))
+  const creations = [...trialUsers].flatMap(([user, permissions]) =>
+    permissions.map((it) => grant(user, it)),
+  )
   // A broker that knows the topic also knows these ACLs, which are earlier in the metadata log.
   await succeed('CreateAcls', { creations })
   const [topicId] = valuesIn(await succeed('CreateTopics', { validateOnly: false }), /^topicId$/)
