@@ -1,6 +1,6 @@
 import { defineConfig } from 'tsdown'
 import type { Rolldown, UserConfig } from 'tsdown'
-import { THREAD_ENTRIES } from './src/base/package-files.ts'
+import { THREAD_ENTRIES } from './src/foundation/base/package-files.ts'
 import { lazyStore, STORE_ENTRY } from './tools/lazy-store.ts'
 import { LIBRARIES_FILE, librariesOf } from './tools/libraries.ts'
 import { importTracedFiles, writeTracedFiles } from './tools/traced-files.ts'
@@ -85,20 +85,26 @@ const common = {
  * thirty. The code of these modules goes together instead, lowest first. Declarations must stay out.
  */
 const moduleChunks = [
-  { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
+  {
+    name: 'protocol',
+    test: /src[\\/](foundation|kafka)[\\/](base|codec|protocol|records)[\\/].*(?<!\.d)\.ts$/,
+  },
   // All that a thread for jobs loads of `io`.
   {
     name: 'jobs',
-    test: /src[\\/]io[\\/](jobs|node[\\/](jobs[\\/](index|job-ring|job-thread)|worker-threads[\\/]\w+))\.ts$/,
+    test: /src[\\/]foundation[\\/]io[\\/](jobs|node[\\/](jobs[\\/](index|job-ring|job-thread)|worker-threads[\\/]\w+))\.ts$/,
   },
-  // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
-  // Only backups need `io/node/store`, which loads HTTP. `io/node/certificates` loads node-forge.
+  // Only the console needs `foundation/io/node/host`, which loads worker threads and `fs/promises`.
+  // Only backups need `foundation/io/node/store`, which loads HTTP. `foundation/io/node/certificates` loads node-forge.
   {
     name: 'network',
-    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates)).*(?<!\.d)\.ts$/,
+    test: /src[\\/](foundation|kafka)[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates)).*(?<!\.d)\.ts$/,
   },
-  { name: 'engine', test: /src[\\/](log|quorum|replication|groups)[\\/].*(?<!\.d)\.ts$/ },
-  { name: 'shell', test: /src[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },
+  {
+    name: 'engine',
+    test: /src[\\/](storage|broker)[\\/](log|quorum|replication)[\\/].*(?<!\.d)\.ts$/,
+  },
+  { name: 'shell', test: /src[\\/]app[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },
 ]
 
 /** The published package: few files, so that a start reads little; the entry points keep their names. */
@@ -110,10 +116,10 @@ export default defineConfig([
     deps: { onlyBundle: BUNDLED },
     alias,
     entry: {
-      'cli/main': 'src/cli/main.ts',
+      'cli/main': 'src/app/cli/main.ts',
       ...THREAD_ENTRIES,
-      testing: 'src/testing/index.ts',
-      'protocol/index': 'src/protocol/index.ts',
+      testing: 'src/app/testing/index.ts',
+      'protocol/index': 'src/kafka/protocol/index.ts',
     },
     format: 'esm',
     outputOptions: { ...common.outputOptions, codeSplitting: { groups: moduleChunks } },
@@ -123,7 +129,7 @@ export default defineConfig([
   {
     ...common,
     plugins: [...common.plugins, lazyStore],
-    entry: { 'log/index': 'src/embedded/index.ts' },
+    entry: { 'log/index': 'src/libraries/embedded-log/index.ts' },
     format: ['esm', 'cjs'],
     treeshake: { moduleSideEffects: false },
     clean: false,
@@ -140,7 +146,7 @@ export default defineConfig([
   // Apart from the log, which must not grow for those who need no backup.
   {
     ...common,
-    entry: { 'log/backup': 'src/archive/embedded/index.ts' },
+    entry: { 'log/backup': 'src/libraries/log-backup/index.ts' },
     format: ['esm', 'cjs'],
     outputOptions: { ...common.outputOptions, codeSplitting: false },
     treeshake: { moduleSideEffects: false },
@@ -150,7 +156,7 @@ export default defineConfig([
   {
     ...common,
     name: 'node',
-    entry: { node: 'src/node/embedded/index.ts' },
+    entry: { node: 'src/app/node/embedded/index.ts' },
     format: ['esm', 'cjs'],
     outputOptions: { ...common.outputOptions, codeSplitting: false },
     treeshake: { moduleSideEffects: false },
@@ -160,7 +166,7 @@ export default defineConfig([
   {
     ...common,
     name: 'queue',
-    entry: { queue: 'src/queue/package/index.ts' },
+    entry: { queue: 'src/libraries/queue/package/index.ts' },
     format: ['esm', 'cjs'],
     // The replicated log is a chunk that loads at its first use. Jest cannot `import()` it.
     outputOptions: (options, format) => ({
@@ -177,7 +183,7 @@ export default defineConfig([
     ...common,
     name: 'replicated',
     plugins: [...common.plugins, lazyStore],
-    entry: { 'log/replicated': 'src/replicated/package/index.ts' },
+    entry: { 'log/replicated': 'src/libraries/replicated-log/package/index.ts' },
     format: ['esm', 'cjs'],
     outputOptions: { ...common.outputOptions, codeSplitting: false },
     treeshake: { moduleSideEffects: false },
@@ -189,8 +195,8 @@ export default defineConfig([
     deps: { onlyBundle: BUNDLED },
     alias,
     entry: {
-      testing: 'src/testing/index.ts',
-      'protocol/index': 'src/protocol/index.ts',
+      testing: 'src/app/testing/index.ts',
+      'protocol/index': 'src/kafka/protocol/index.ts',
     },
     format: 'cjs',
     outputOptions: { comments: false, dynamicImportInCjs: false },
@@ -202,13 +208,13 @@ export default defineConfig([
     name: 'types',
     outExtensions: () => ({ js }),
     entry: {
-      'log/index': 'src/embedded/index.ts',
-      'log/backup': 'src/archive/embedded/index.ts',
-      'log/replicated': 'src/replicated/package/index.ts',
-      node: 'src/node/embedded/index.ts',
-      queue: 'src/queue/package/index.ts',
-      testing: 'src/testing/index.ts',
-      'protocol/index': 'src/protocol/index.ts',
+      'log/index': 'src/libraries/embedded-log/index.ts',
+      'log/backup': 'src/libraries/log-backup/index.ts',
+      'log/replicated': 'src/libraries/replicated-log/package/index.ts',
+      node: 'src/app/node/embedded/index.ts',
+      queue: 'src/libraries/queue/package/index.ts',
+      testing: 'src/app/testing/index.ts',
+      'protocol/index': 'src/kafka/protocol/index.ts',
     },
     format: 'esm',
     dts: { dtsOnly: true, sourcemap: false, tsconfig: 'tsconfig.build.json' },

@@ -43,7 +43,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'core',
-          include: ['{src,console,test,sim}/**/*.test.ts'],
+          include: ['{src,console-ui,test,sim}/**/*.test.ts'],
           isolate: false,
           runner: 'test/harness/runner/file-runner.ts',
         },

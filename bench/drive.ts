@@ -3,7 +3,7 @@
  *
  * Puts loads of the cases `limit`, `day` and `calls` on a node that already runs on 127.0.0.1, as for a profile:
  *
- *   node src/cli/main.ts start --set listeners=PLAINTEXT://127.0.0.1:9092 --set log.dirs=data \
+ *   node src/app/cli/main.ts start --set listeners=PLAINTEXT://127.0.0.1:9092 --set log.dirs=data \
  *     --set http.listener= --set log.flush.before.ack=false --set log.retention.check.interval.ms=1000 &
  *   node bench/drive.ts --port 9092 --pid $! --loads 'zstd.*|follow' --seconds 3
  *

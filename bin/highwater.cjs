@@ -5,7 +5,7 @@ const path = require('path')
 const fs = require('fs')
 
 const built = path.join(__dirname, '..', 'dist', 'cli', 'main.js')
-const source = path.join(__dirname, '..', 'src', 'cli', 'main.ts')
+const source = path.join(__dirname, '..', 'src', 'app', 'cli', 'main.ts')
 const isBuilt = fs.existsSync(built)
 
 function fail(message) {

@@ -14,7 +14,7 @@ const NAMES = ['kv', 'pages', 'cache', 'outbox', 'leader', ...SERVICES.keys()]
 const [name = '', ...args] = process.argv.slice(2)
 if (!NAMES.includes(name)) refuse(`name one of ${NAMES.join(', ')}`)
 
-const isWorkingCopy = existsSync(join(import.meta.dirname, '../src/log'))
+const isWorkingCopy = existsSync(join(import.meta.dirname, '../src/storage/log'))
 const flags = isWorkingCopy ? ['--conditions=highwater-source'] : []
 const folder = join(import.meta.dirname, name)
 const main = SERVICES.has(name) ? join(serviceFolder(), 'main.ts') : join(folder, 'main.js')

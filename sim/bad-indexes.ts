@@ -2,11 +2,11 @@
  * Deletes, empties, shortens or corrupts index files of a stopped node, or puts older copies back.
  * The log must not trust them.
  */
-import type { Prng } from '../src/base/index.ts'
-import { DiskError } from '../src/io/index.ts'
-import type { Disk } from '../src/io/index.ts'
-import { KilledError } from './index.ts'
-import type { Machine } from './index.ts'
+import type { Prng } from '#foundation/base'
+import { DiskError } from '#foundation/io'
+import type { Disk } from '#foundation/io'
+import { KilledError } from '#foundation/simulated'
+import type { Machine } from '#foundation/simulated'
 
 /** The content that each index of a machine had when it was last spoiled or passed over. */
 const olderCopies = new WeakMap<Machine, Map<string, Buffer>>()

@@ -3,8 +3,8 @@
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
-import { present } from '../src/base/index.ts'
-import { errorCodes } from '../src/protocol/index.ts'
+import { present } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { checkTrouble } from './cluster/operation.ts'
 import { ClusterShadow } from './cluster/shadow.ts'
 import { runSeeds } from './seeds.ts'

@@ -1,7 +1,7 @@
-import { NodeConnection, RpcError } from '../src/rpc/index.ts'
-import type { SendOptions } from '../src/rpc/index.ts'
-import type { Message } from '../src/wire/index.ts'
-import type { SimProcess } from '../src/world/index.ts'
+import type { SimProcess } from '#foundation/simulated'
+import type { Message } from '#kafka/codec'
+import { NodeConnection, RpcError } from '#kafka/rpc'
+import type { SendOptions } from '#kafka/rpc'
 
 const PORT = 9092
 

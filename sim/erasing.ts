@@ -1,4 +1,4 @@
-import type { World } from './index.ts'
+import type { World } from '#foundation/simulated'
 
 /** True if a broker refuses to erase because of what a fault has left: a stray, a full or a failed disk. */
 export function isRefusedByFault(error: unknown): boolean {

@@ -1,4 +1,4 @@
-import type { VolumeOptions, World } from './index.ts'
+import type { VolumeOptions, World } from '#foundation/simulated'
 
 type Rules = Pick<VolumeOptions, 'ignoresCase' | 'holdsFiles'>
 

@@ -3,9 +3,9 @@
  * kept history fills the disk, and nobody adds space. The program takes the manual's way back,
  * crashes on it, and must be able to commit again.
  */
-import type { Prng } from '../src/base/index.ts'
-import { LogError } from '../src/embedded/index.ts'
-import type { StateMachine } from '../src/embedded/index.ts'
+import type { Prng } from '#foundation/base'
+import { LogError } from '#libraries/embedded-log'
+import type { StateMachine } from '#libraries/embedded-log'
 import { Violation } from './violation.ts'
 
 export const WAYS_BACK = ['removeReader', 'keepChangesMs', 'erase'] as const

@@ -2,8 +2,8 @@
  * Makes a node take each append for one of several in its turn, so that it gathers them all. The
  * simulated clients are too few to meet that often, and faults would hardly strike before such a write.
  */
-import type { Clock } from '../src/io/index.ts'
-import { DirWriter } from '../src/log/disk/dir-writer.ts'
+import type { Clock } from '#foundation/io'
+import { DirWriter } from '../src/storage/log/disk/dir-writer.ts'
 
 const crowded = new WeakSet<Clock>()
 const eventLoopIterationId: (this: DirWriter) => number = Reflect.get(

@@ -1,7 +1,7 @@
 /** What else happens around a state machine, in the embedded and the replicated profile. */
+import type { World } from '#foundation/simulated'
 import { WAYS_BACK } from './full-disk.ts'
 import type { WayBack } from './full-disk.ts'
-import type { World } from './index.ts'
 import { drawBug } from './spoiling.ts'
 import type { Bug } from './spoiling.ts'
 

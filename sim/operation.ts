@@ -1,6 +1,6 @@
 /** The type of a client operation, shared by the storage and cluster profiles. */
-import type { Prng } from '../src/base/index.ts'
-import type { Message } from '../src/wire/index.ts'
+import type { Prng } from '#foundation/base'
+import type { Message } from '#kafka/codec'
 import type { Reply, SimClient } from './client.ts'
 
 /**

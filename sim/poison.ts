@@ -3,7 +3,7 @@
  * read of it. In production such a read would sometimes see another request's bytes, as in
  * CVE-2026-35554.
  */
-import { BufferPool, POOLED_BYTES_MIN } from '../src/base/index.ts'
+import { BufferPool, POOLED_BYTES_MIN } from '#foundation/base'
 
 const POISON = 0xdb
 

@@ -1,4 +1,4 @@
-import type { World } from './index.ts'
+import type { World } from '#foundation/simulated'
 import { Violation } from './violation.ts'
 
 export interface PollerOptions {

@@ -2,9 +2,9 @@
  * Three versions of a state machine with different rules, for the embedded and the replicated
  * profile. It decides which one a program runs, and compares each result with every later replay.
  */
-import type { Prng } from '../src/base/index.ts'
-import type { MachineVersion } from '../src/embedded/index.ts'
-import type { World } from './index.ts'
+import type { Prng } from '#foundation/base'
+import type { World } from '#foundation/simulated'
+import type { MachineVersion } from '#libraries/embedded-log'
 import { checkDamageKept, intact, spoil } from './spoiling.ts'
 import type { Bug, Fragile } from './spoiling.ts'
 import { Violation } from './violation.ts'

@@ -1,8 +1,8 @@
 /** Runs many seeds of one profile. It shrinks each seed that fails, and prints how to repeat it. */
+import { failureOf, Trace } from '#foundation/simulated'
+import type { RunBounds, World } from '#foundation/simulated'
 import { currentCommit } from './commit.ts'
 import { Violation } from './violation.ts'
-import { failureOf, Trace } from '../src/world/index.ts'
-import type { RunBounds, World } from '../src/world/index.ts'
 
 /** Limits what a seed draws, to shrink a failing run. */
 export interface ProfileBounds {

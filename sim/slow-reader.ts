@@ -1,8 +1,8 @@
 /** A named reader that falls behind the snapshots, for the embedded and the replicated profile. */
-import type { Prng } from '../src/base/index.ts'
-import { LogError } from '../src/embedded/index.ts'
-import type { ChangeReader, StoredChange } from '../src/embedded/index.ts'
-import type { MachineHistory } from '../src/machine/index.ts'
+import type { Prng } from '#foundation/base'
+import { LogError } from '#libraries/embedded-log'
+import type { ChangeReader, StoredChange } from '#libraries/embedded-log'
+import type { MachineHistory } from '#libraries/state-machine'
 import type { Change, Releases, Result } from './releases.ts'
 import { Violation } from './violation.ts'
 

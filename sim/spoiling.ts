@@ -1,5 +1,5 @@
 /** A bug in one version's `apply`, which leaves a state that no snapshot can hold. The next `migrate` fixes it. */
-import type { Prng } from '../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import { Violation } from './violation.ts'
 
 export interface Bug {

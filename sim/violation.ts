@@ -1,1 +1,1 @@
-export { Violation } from '../src/world/index.ts'
+export { Violation } from '#foundation/simulated'

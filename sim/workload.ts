@@ -1,4 +1,4 @@
-import type { Prng } from '../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import type { SimClient } from './client.ts'
 import type { AnyOperation } from './operation.ts'
 

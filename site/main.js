@@ -32,7 +32,7 @@ function refuse(deadLinks) {
 
 rmSync(pages, { recursive: true, force: true })
 mkdirSync(join(pages, 'public'), { recursive: true })
-cpSync(join(site, '../console/icon.svg'), join(pages, 'public/icon.svg'))
+cpSync(join(site, '../console-ui/icon.svg'), join(pages, 'public/icon.svg'))
 refuse(copyPages(join(site, '..'), pages))
 await build(site)
 refuse(deadLinksOfSite(outDir))

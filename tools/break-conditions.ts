@@ -19,7 +19,13 @@ import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { projectRoot, temporaryFolder } from '../test/harness/processes.ts'
-import { describe, pickMistakes, whileBroken, whileWatched } from './conditions/mistakes.ts'
+import {
+  directoryOf,
+  describe,
+  pickMistakes,
+  whileBroken,
+  whileWatched,
+} from './conditions/mistakes.ts'
 import type { Mistake } from './conditions/mistakes.ts'
 import type { Result } from './conditions/reporter.ts'
 import { linesOf, runTests } from './conditions/run-tests.ts'
@@ -30,26 +36,37 @@ import { PROGRESS } from './flushes/progress.ts'
 import { SLOW_FAILURE_MS } from './flushes/search.ts'
 
 const SEEDS = 'sim/seeds'
-const QUEUE_USERS = ['test/{queue,samples}/*', 'test/**/*{queue,owners}*']
-const LOG_USERS = ['src/queue/**/*', 'test/cli/log*', 'test/storage/*{replicated,results}']
+const QUEUE_USERS = ['test/{queue,samples}/**/*', 'test/**/*{queue,owners}*']
+const LOG_USERS = [
+  '{src/libraries,test}/queue/**/*',
+  'test/cli/log*',
+  'test/storage/*{replicated,results}',
+]
 const CLIENT_USERS = [
-  'src/{replicated,durability,console,backup,cli}/**/*',
+  'src/*/{replicated-log,doctor,console,backup,cli}/**/*',
+  'test/{own-client,replicated-log,doctor,backup}/**/*',
   'test/{cli,console,testing,registry}/*',
   'test/cluster/restore*',
 ]
 
 /** For each module, the simulator's profile and the other test files that use it, without `.test.ts`. */
 const MODULES: Partial<Record<string, { profile?: string; users?: readonly string[] }>> = {
-  log: { profile: 'storage', users: ['src/embedded/**/*'] },
-  machine: { profile: 'embedded', users: ['src/{store,embedded,replicated}/**/*', ...LOG_USERS] },
+  log: { profile: 'storage', users: ['src/libraries/embedded-log/**/*'] },
+  'state-machine': {
+    profile: 'embedded',
+    users: ['{src/libraries,test}/{store,embedded-log,replicated-log}/**/*', ...LOG_USERS],
+  },
   store: { profile: 'embedded-store', users: ['test/store/*'] },
-  embedded: { profile: 'embedded', users: ['src/{store,archive}/**/*', ...LOG_USERS] },
+  'embedded-log': {
+    profile: 'embedded',
+    users: ['{src/libraries,test}/{store,log-backup}/**/*', ...LOG_USERS],
+  },
   replication: { profile: 'cluster' },
   quorum: { profile: 'cluster' },
   controller: { profile: 'cluster' },
   coordinators: { profile: 'transactions' },
   queue: { profile: 'queue', users: QUEUE_USERS },
-  replicated: { profile: 'replicated', users: [...LOG_USERS, ...QUEUE_USERS] },
+  'replicated-log': { profile: 'replicated', users: [...LOG_USERS, ...QUEUE_USERS] },
   client: { users: [...CLIENT_USERS, ...LOG_USERS, ...QUEUE_USERS] },
 }
 
@@ -91,7 +108,9 @@ async function deleteFlushes(): Promise<void> {
 }
 
 async function measure(): Promise<void> {
-  const own = testFiles(modules.map((module) => `src/${module}/**/*`))
+  const own = testFiles(
+    modules.flatMap((module) => [`${directoryOf(module)}/**/*`, `test/${module}/**/*`]),
+  )
   const users = testFiles([SEEDS, ...modules.flatMap((module) => MODULES[module]?.users ?? [])])
   const left = new Set(chosen)
   for (const files of [own, users.filter((file) => !own.includes(file))]) {

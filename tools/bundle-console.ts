@@ -9,7 +9,7 @@ import { gzipSync } from 'node:zlib'
 import { build } from 'rolldown'
 import { LIBRARIES_FILE, librariesOf, licensesOf } from './libraries.ts'
 
-const source = join(import.meta.dirname, '..', 'console')
+const source = join(import.meta.dirname, '..', 'console-ui')
 const target = process.argv[2] ?? ''
 if (target === '') throw new Error('Cannot bundle the console: wanted the folder to write to')
 const moduleIds: string[] = []

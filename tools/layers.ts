@@ -1,174 +1,71 @@
 /**
- * Holds the import order of the modules (ARCHITECTURE.md) and the seams.
+ * Checks the import order of the groups and modules (ARCHITECTURE.md), and the seams.
  *
- * A module may import only the modules named for it below, and only through their `index.ts`.
- * No file of `src/` or `sim/` may import itself through others, not even for a type.
- * The world (time, disk, network, randomness) is touched only under `src/io/node`.
+ * - A module may import only the modules listed for it below, and none of a later group.
+ * - It imports them by a subpath such as `#kafka/protocol`, which always leads to an `index.ts`.
+ * - No file of `src/` or `sim/` may import itself through others, not even for a type.
+ * - Only `src/foundation/io/node` touches time, disk, network and randomness.
+ * - A test in `src/` uses only a few helpers from outside. A test of whole nodes belongs in `test/`.
  */
-import { readdirSync, readFileSync } from 'node:fs'
-import { dirname, join, normalize, posix, relative, sep } from 'node:path'
+import { globSync, readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
 
-/** module → modules it may import; `*` is every module listed above it. Lowest first. */
-const MAY_IMPORT: ReadonlyArray<readonly [module: string, may: readonly string[] | '*']> = [
-  ['base', []],
-  ['io', ['base']],
-  ['world', ['base', 'io']],
-  ['wire', ['base']],
-  ['formats', ['base']],
-  ['records', ['base', 'wire']],
-  ['log', ['base', 'io', 'wire', 'records']],
-  ['machine', ['base', 'io', 'wire', 'records', 'log']],
-  ['store', ['base', 'io', 'wire', 'log', 'machine']],
-  ['embedded', ['base', 'io', 'wire', 'records', 'log', 'machine', 'store']],
-  ['archive', ['base', 'io', 'wire', 'records', 'log', 'machine', 'embedded']],
-  ['protocol', ['base', 'wire']],
-  ['rpc', ['base', 'io', 'wire', 'protocol']],
-  ['metadata', ['base', 'wire', 'records']],
-  ['liveness', ['base', 'io', 'protocol', 'metadata']],
-  ['security', ['base', 'io', 'wire', 'protocol', 'rpc', 'metadata']],
-  ['coordinator-records', ['base', 'wire']],
-  ['http-reports', ['base', 'io', 'security']],
-  ['quorum', ['base', 'io', 'wire', 'records', 'log', 'protocol', 'rpc', 'metadata']],
-  ['controller', ['base', 'io', 'wire', 'metadata', 'liveness', 'protocol', 'security', 'quorum']],
-  ['replication', ['base', 'io', 'records', 'log', 'metadata', 'liveness', 'protocol', 'rpc']],
-  [
-    'coordinators',
-    [
-      'base',
-      'coordinator-records',
-      'io',
-      'wire',
-      'records',
-      'metadata',
-      'protocol',
-      'replication',
-      'log',
-    ],
-  ],
-  [
-    'http',
-    [
-      'base',
-      'http-reports',
-      'io',
-      'wire',
-      'log',
-      'protocol',
-      'metadata',
-      'security',
-      'replication',
-    ],
-  ],
-  [
-    'partition-leader',
-    [
-      'base',
-      'io',
-      'wire',
-      'records',
-      'log',
-      'protocol',
-      'rpc',
-      'metadata',
-      'replication',
-      'coordinator-records',
-      'coordinators',
-    ],
-  ],
-  [
-    'client',
-    [
-      'base',
-      'io',
-      'wire',
-      'formats',
-      'records',
-      'protocol',
-      'rpc',
-      'metadata',
-      'security',
-      'coordinator-records',
-      'http-reports',
-    ],
-  ],
-  [
-    'replicated',
-    [
-      'base',
-      'io',
-      'wire',
-      'records',
-      'log',
-      'machine',
-      'store',
-      'embedded',
-      'protocol',
-      'rpc',
-      'client',
-    ],
-  ],
-  [
-    'queue',
-    ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'security', 'client', 'replicated'],
-  ],
-  [
-    'durability',
-    [
-      'base',
-      'io',
-      'metadata',
-      'liveness',
-      'security',
-      'replication',
-      'http-reports',
-      'http',
-      'client',
-      'replicated',
-    ],
-  ],
-  [
-    'console',
-    [
-      'base',
-      'io',
-      'records',
-      'log',
-      'store',
-      'protocol',
-      'metadata',
-      'security',
-      'http-reports',
-      'http',
-      'client',
-      'replicated',
-      'queue',
-      'durability',
-    ],
-  ],
-  [
-    'registry',
-    [
-      'base',
-      'io',
-      'formats',
-      'records',
-      'protocol',
-      'metadata',
-      'security',
-      'coordinator-records',
-      'coordinators',
-      'http',
-      'partition-leader',
-    ],
-  ],
-  ['backup', '*'],
-  ['server', '*'],
-  ['node', '*'],
-  ['testing', '*'],
-  ['cli', '*'],
-]
+/** Stands for every module that is listed earlier. */
+const ALL_EARLIER = '*'
 
-/** What only `src/io/node` may touch; each with what to use instead. */
+/** Group → module → the modules that it may import. Groups and modules are listed lowest first. */
+const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  foundation: { base: '', io: 'base', simulated: 'base io' },
+  kafka: {
+    codec: 'base',
+    schemas: 'base',
+    records: 'base codec',
+    protocol: 'base codec',
+    rpc: 'base io codec protocol',
+    metadata: 'base codec records',
+    security: 'base io codec protocol rpc metadata',
+    'coordinator-records': 'base codec',
+    'http-reports': 'base io metadata security',
+  },
+  storage: { log: 'base io codec records', archive: 'base io codec records log' },
+  broker: {
+    liveness: 'base io protocol metadata',
+    quorum: 'base io codec records protocol rpc metadata log',
+    controller: 'base io codec protocol metadata security liveness quorum',
+    replication: 'base io records protocol rpc metadata log liveness',
+    coordinators: 'base io codec records protocol metadata coordinator-records log replication',
+    'partition-leader':
+      'base io codec records protocol rpc metadata coordinator-records log replication coordinators',
+    http: 'base io codec protocol metadata security http-reports log replication',
+    registry:
+      'base io schemas records protocol metadata security coordinator-records coordinators partition-leader http',
+    server: ALL_EARLIER,
+  },
+  // It works with any Kafka cluster, so it imports nothing of the broker.
+  client: {
+    client:
+      'base io codec schemas records protocol rpc metadata security coordinator-records http-reports',
+  },
+  libraries: {
+    'state-machine': 'base io codec records log',
+    store: 'base io codec log state-machine',
+    'embedded-log': 'base io codec records log state-machine store',
+    'log-backup': 'base io codec records log archive state-machine embedded-log',
+    'replicated-log':
+      'base io codec records protocol rpc log client state-machine store embedded-log',
+    queue: 'base io codec records protocol rpc security client replicated-log',
+  },
+  operations: {
+    doctor:
+      'base io metadata security http-reports liveness replication http client replicated-log',
+    console:
+      'base io records protocol metadata security http-reports log http client store replicated-log queue doctor',
+    backup: ALL_EARLIER,
+  },
+  app: { node: ALL_EARLIER, testing: ALL_EARLIER, cli: ALL_EARLIER },
+}
+
+/** What only `src/foundation/io/node` may touch; each with what to use instead. */
 const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bDate\.now\(/, 'Clock.wallMs'],
   [/\bnew Date\(\)/, 'Clock.wallMs'],
@@ -180,77 +77,116 @@ const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
   [/AbortSignal\.timeout|timers\/promises|\bWeakRef\b|FinalizationRegistry/, 'Clock'],
   [
     /from 'node:(fs|fs\/promises|net|tls|dgram|dns|http|https|worker_threads|child_process|timers)'/,
-    'a seam of src/io',
+    'a seam of src/foundation/io',
   ],
 ]
 /** These never run inside the simulator: they may read files and the clock. */
 const OUTSIDE_THE_SIMULATOR = [
-  'src/io/node/',
-  'src/cli/',
-  'src/testing/',
-  'src/world/core/timeline.ts',
+  'src/foundation/io/node/',
+  'src/app/cli/',
+  'src/app/testing/',
+  'src/foundation/simulated/core/timeline.ts',
 ]
 /** What it holds weakly is made again when it is gone, so no result depends on a collection. */
-const WEAK_CACHE = 'src/records/compression/kept.ts'
+const WEAK_CACHE = 'src/kafka/records/compression/kept.ts'
+const MAY_USE_CRYPTO = ['security', 'archive', 'log-backup']
+/** The files outside `src/` that a unit test may import. None of them starts a node. */
+const UNIT_TEST_HELPERS =
+  /^test\/harness\/(depth|install|nodes|processes|real-flushes|traces)\.ts$|^sim\/compaction\//
+const CODECS = 'src/client/decoding/codecs/'
 
-const root = normalize(join(import.meta.dirname, '..'))
-const modules = MAY_IMPORT.map(([module]) => module)
+interface Module {
+  readonly name: string
+  /** From the project's root, with a slash at the end. */
+  readonly directory: string
+  readonly mayImport: readonly string[]
+}
+
+const root = join(import.meta.dirname, '..')
 const problems: string[] = []
+const modules: Module[] = []
 
-function* sourceFiles(dir: string): Generator<string> {
-  for (const entry of readdirSync(dir, { withFileTypes: true })) {
-    const path = join(dir, entry.name)
-    if (entry.isDirectory()) yield* sourceFiles(path)
-    else if (entry.name.endsWith('.ts')) yield path
+for (const [group, members] of Object.entries(GROUPS)) {
+  for (const [name, list] of Object.entries(members)) {
+    const earlier = modules.map((module) => module.name)
+    const mayImport = list === ALL_EARLIER ? earlier : list.split(' ').filter(Boolean)
+    for (const later of mayImport.filter((other) => !earlier.includes(other))) {
+      problems.push(`tools/layers.ts: '${name}' lists '${later}', which is not an earlier module`)
+    }
+    modules.push({
+      name,
+      directory: name === group ? `src/${name}/` : `src/${group}/${name}/`,
+      mayImport,
+    })
   }
 }
 
-function allowedFor(module: string): readonly string[] {
-  const index = modules.indexOf(module)
-  const may = MAY_IMPORT[index]?.[1]
-  return may === '*' ? modules.slice(0, index) : (may ?? [])
+function moduleOf(file: string): Module | undefined {
+  return modules.find(({ directory }) => file.startsWith(directory))
 }
 
-/** Every folder of the group coordinator is a kind of group, but for those that all kinds share. */
+/** The files of this project that `file` imports, by their specifiers. */
+function importsOf(file: string, text: string): Map<string, string> {
+  const found = text.matchAll(/(?:from|import\(|^import)\s*'([.#][^']+)'/gm)
+  return new Map(
+    Array.from(found, ([, specifier = '']) => [
+      specifier,
+      specifier.startsWith('#')
+        ? `src/${specifier.slice(1)}/index.ts`
+        : posix.join(file, '..', specifier),
+    ]),
+  )
+}
+
+/** Every directory of the group coordinator is a kind of group, but for those that all kinds share. */
 function groupKindOf(file: string): string | undefined {
-  return /^src\/coordinators\/groups\/(?!(?:offsets|assignment|epochs|inspect)\/)([^/]+)\//.exec(
-    file,
-  )?.[1]
+  return /\/coordinators\/groups\/(?!(?:offsets|assignment|epochs)\/)([^/]+)\//.exec(file)?.[1]
 }
 
-function checkImport(file: string, module: string, specifier: string): void {
-  const target = relative(join(root, 'src'), join(dirname(join(root, file)), specifier)).split(sep)
-  const kind = groupKindOf(['src', ...target].join('/'))
-  if (
-    kind !== undefined &&
-    kind !== groupKindOf(file) &&
-    !/\/groups\/(kinds|inspect\/index)\.ts$/.test(file)
-  ) {
+function checkImport(file: string, module: Module, specifier: string, target: string): void {
+  const kind = groupKindOf(target)
+  if (kind !== undefined && kind !== groupKindOf(file) && !file.endsWith('/groups/kinds.ts')) {
     problems.push(`${file}: only kinds.ts may import the kind of group '${kind}'; use findGroup`)
   }
-  const codecs = 'src/client/decoding/codecs/'
-  if (
-    ['src', ...target].join('/').startsWith(codecs) &&
-    module !== 'cli' &&
-    !file.startsWith(codecs)
-  ) {
+  if (target.startsWith(CODECS) && module.name !== 'cli' && !file.startsWith(CODECS)) {
     problems.push(`${file}: a node must not run codecs, which have no time limit`)
   }
-  const targetRoom = target[0] ?? ''
-  if (targetRoom === module || targetRoom === '..') return
-  if (!allowedFor(module).includes(targetRoom)) {
-    problems.push(`${file}: module '${module}' may not import '${targetRoom}' (${specifier})`)
-  } else if (target.at(-1) !== 'index.ts') {
-    problems.push(`${file}: import another module by its index.ts, not ${specifier}`)
+  const imported = moduleOf(target)
+  if (imported === module || !target.startsWith('src/')) return
+  if (imported === undefined || !module.mayImport.includes(imported.name)) {
+    problems.push(`${file}: the module '${module.name}' may not import ${specifier}`)
+  } else if (!specifier.startsWith('#')) {
+    const subpath = `#${imported.directory.slice('src/'.length, -1)}`
+    problems.push(
+      `${file}: import another module by a subpath such as ${subpath}, not ${specifier}`,
+    )
   }
 }
 
-/** Reports each circle that a walk along the imports closes. */
-function checkCircles(imports: ReadonlyMap<string, readonly string[]>): void {
+function checkTestImport(file: string, target: string): void {
+  if (!/^(test|sim)\//.test(target) || UNIT_TEST_HELPERS.test(target)) return
+  problems.push(`${file}: a unit test may not import ${target}; move the test to test/`)
+}
+
+function checkSeams(file: string, module: Module, text: string): void {
+  if (file === WEAK_CACHE || OUTSIDE_THE_SIMULATOR.some((it) => file.startsWith(it))) return
+  if (!MAY_USE_CRYPTO.includes(module.name) && text.includes("from 'node:crypto'")) {
+    problems.push(`${file}: only ${MAY_USE_CRYPTO.join(', ')} may import node:crypto; use Entropy`)
+  }
+  for (const [index, line] of text.split('\n').entries()) {
+    if (/^\s*(\/\/|\*|\/\*)/.test(line)) continue
+    for (const [, instead] of WORLD.filter(([pattern]) => pattern.test(line))) {
+      problems.push(`${file}:${index + 1}: touches the world outside io/node; use ${instead}`)
+    }
+  }
+}
+
+/** Reports each cycle that a walk along the imports closes. */
+function checkCycles(imports: ReadonlyMap<string, readonly string[]>): void {
   const done = new Set<string>()
   const walk = (file: string, way: readonly string[]): void => {
     if (way.includes(file)) {
-      problems.push(`a circle of imports: ${[...way.slice(way.indexOf(file)), file].join(' → ')}`)
+      problems.push(`a cycle of imports: ${[...way.slice(way.indexOf(file)), file].join(' → ')}`)
     } else if (!done.has(file)) {
       for (const next of imports.get(file) ?? []) walk(next, [...way, file])
       done.add(file)
@@ -259,56 +195,28 @@ function checkCircles(imports: ReadonlyMap<string, readonly string[]>): void {
   for (const file of imports.keys()) walk(file, [])
 }
 
-const importsOf = new Map<string, string[]>()
-
-/** Notes the file's relative imports for {@link checkCircles}, and returns them as written. */
-function noteImports(file: string, text: string): string[] {
-  const found = text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)
-  const specifiers = [...new Set(Array.from(found, ([, specifier = '']) => specifier))]
-  importsOf.set(
-    file,
-    specifiers.map((specifier) => posix.join(file, '..', specifier)),
-  )
-  return specifiers
-}
-
-let count = 0
-for (const path of sourceFiles(join(root, 'src'))) {
-  const file = relative(root, path).split(sep).join('/')
-  const module = file.split('/')[1] ?? ''
-  if (!modules.includes(module))
-    problems.push(`${file}: '${module}' is not a module of tools/layers.ts`)
-  const text = readFileSync(path, 'utf8')
-  const isTest = /\.(test|fixture|suite)\.ts$/.test(file)
-  count += 1
-  if (!isTest) {
-    for (const specifier of noteImports(file, text)) checkImport(file, module, specifier)
+const graph = new Map<string, string[]>()
+const files = globSync('{src,sim}/**/*.ts', { cwd: root }).map((it) => it.replaceAll('\\', '/'))
+for (const file of files) {
+  const text = readFileSync(join(root, file), 'utf8')
+  const imports = importsOf(file, text)
+  const module = moduleOf(file)
+  if (file.startsWith('sim/')) {
+    graph.set(file, [...imports.values()])
+  } else if (module === undefined) {
+    problems.push(`${file}: lies in no module of tools/layers.ts`)
+  } else if (/\.(test|fixture|suite)\.ts$/.test(file)) {
+    for (const target of imports.values()) checkTestImport(file, target)
+  } else {
+    graph.set(file, [...imports.values()])
+    for (const [specifier, target] of imports) checkImport(file, module, specifier, target)
+    checkSeams(file, module, text)
   }
-  if (file === WEAK_CACHE) continue
-  if (isTest || OUTSIDE_THE_SIMULATOR.some((prefix) => file.startsWith(prefix))) continue
-  if (module !== 'security' && module !== 'archive' && text.includes("from 'node:crypto'")) {
-    problems.push(
-      `${file}: only the modules 'security' and 'archive' may import node:crypto; use Entropy`,
-    )
-  }
-  const lines = text.split('\n')
-  lines.forEach((line, index) => {
-    if (/^\s*(\/\/|\*|\/\*)/.test(line)) return
-    for (const [pattern, instead] of WORLD) {
-      if (pattern.test(line)) {
-        problems.push(`${file}:${index + 1}: touches the world outside src/io/node; use ${instead}`)
-      }
-    }
-  })
 }
-
-for (const path of sourceFiles(join(root, 'sim'))) {
-  noteImports(relative(root, path).split(sep).join('/'), readFileSync(path, 'utf8'))
-}
-checkCircles(importsOf)
-if (count === 0) problems.push('no source file found: the check itself is broken')
+checkCycles(graph)
+if (files.length === 0) problems.push('no source file found: the check itself is broken')
 for (const problem of problems) console.error(problem)
 if (problems.length > 0) process.exit(1)
 console.log(
-  `layers: ${count} files in ${modules.length} modules keep the import order and the seams`,
+  `layers: ${files.length} files keep the import order of ${modules.length} modules, and the seams`,
 )

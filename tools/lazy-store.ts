@@ -5,14 +5,14 @@
  */
 import type { Rolldown } from 'tsdown'
 
-export const STORE_ENTRY = 'src/store/store.ts'
+export const STORE_ENTRY = 'src/libraries/store/store.ts'
 
 const STAND_IN = `export const OpenedStore = {
   open: async (host, signal) => (await LOAD_STORE()).OpenedStore.open(host, signal),
 }`
 
 /** A store's way to the topics stays in the replicated log's file, and is evaluated at its first use. */
-const TOPICS_LOADER = 'src/replicated/topics/load.ts'
+const TOPICS_LOADER = 'src/libraries/replicated-log/topics/load.ts'
 const LAZY_TOPICS = `export const loadTopics = async () => (await import('./cluster-topics.ts')).ClusterTopics`
 
 export const lazyStore: Rolldown.Plugin = {

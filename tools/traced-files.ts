@@ -9,8 +9,8 @@
  * gives bundlers an empty module.
  */
 import type { Rolldown } from 'tsdown'
-import { THREAD_ENTRIES } from '../src/base/package-files.ts'
-import { LAZY_PACKAGES } from '../src/base/packages.ts'
+import { THREAD_ENTRIES } from '../src/foundation/base/package-files.ts'
+import { LAZY_PACKAGES } from '../src/foundation/base/packages.ts'
 
 /** The entry points that can run a node. The others need only the packages. */
 const SERVER_ENTRIES = ['node', 'testing', 'cli/main']

@@ -1,7 +1,7 @@
 /** Calls of the Java client that wait for their answers. Calls.java makes them, and bench/README.md describes them. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { alterConfigs } from '../../src/client/admin/index.ts'
+import { alterConfigs } from '#client/admin'
 import { startJavaLoad } from '../../test/harness/apache.ts'
 import { TestClient } from '../../test/harness/client.ts'
 import { cpuSecondsOf } from '../lib/figures.ts'

@@ -1,9 +1,9 @@
 /** How old the newest point gets with default settings, and how many requests a point costs. */
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkError } from '../../src/client/index.ts'
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { checkError } from '#client'
 import { temporaryFolder } from '../../test/harness/processes.ts'
 import { ArchiverWatch, toFolder } from '../lib/archiving.ts'
 import { medianAndWorst } from '../lib/figures.ts'

@@ -2,7 +2,7 @@
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ReportedPoint } from '../../src/http-reports/index.ts'
+import type { ReportedPoint } from '#kafka/http-reports'
 import { projectRoot, runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { ArchiverWatch, toFolder } from '../lib/archiving.ts'
 import { median, peakBytesOf } from '../lib/figures.ts'

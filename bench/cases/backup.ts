@@ -1,7 +1,7 @@
 /** The throughput of three nodes without a backup, with one in a folder, and with one in an S3 server. */
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { END, listOffsets } from '../../src/client/offsets/index.ts'
+import { END, listOffsets } from '#client/offsets'
 import { TestClient } from '../../test/harness/client.ts'
 import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { installS3, S3Server } from '../../test/harness/s3.ts'

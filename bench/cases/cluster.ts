@@ -1,6 +1,6 @@
 /** Three nodes, replication factor 3, acks=all: Apache Kafka's own producer against both, in turn. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { END, listOffsets } from '../../src/client/offsets/index.ts'
+import { END, listOffsets } from '#client/offsets'
 import { TestClient } from '../../test/harness/client.ts'
 import { startApacheCluster, startHighwaterCluster } from '../lib/clusters.ts'
 import type { Cluster } from '../lib/clusters.ts'

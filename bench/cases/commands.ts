@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type * as Embedded from '../../src/embedded/index.ts'
+import type * as Embedded from '#libraries/embedded-log'
 import { installKcat } from '../../test/clients/install.ts'
 import { installFromNpm } from '../../test/harness/install.ts'
 import { projectRoot, runOk, temporaryFolder } from '../../test/harness/processes.ts'

@@ -1,7 +1,7 @@
 /** Restarts a node whose one partition of `__consumer_offsets` holds a million keys. */
-import { askCoordinator, committedOffsets } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
-import { commitOffsets, outsider } from '../../src/client/offsets/index.ts'
+import { checkError } from '#client'
+import { askCoordinator, committedOffsets } from '#client/admin'
+import { commitOffsets, outsider } from '#client/offsets'
 import { TestClient } from '../../test/harness/client.ts'
 import { eventually } from '../../test/harness/eventually.ts'
 import { besideApache } from '../lib/beside-apache.ts'

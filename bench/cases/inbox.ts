@@ -1,9 +1,9 @@
 /** A store's inbox works through a backlog in 10, 100 and 1,000 partitions. bench/README.md has the method. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { checkError } from '../../src/client/index.ts'
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import { ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { checkError } from '#client'
 import { singleNodeSettings } from '../../test/harness/broker.ts'
 import { Child, projectRoot } from '../../test/harness/processes.ts'
 import { mebibytes, median, peakBytesOf } from '../lib/figures.ts'

@@ -1,6 +1,5 @@
 /** What each layer of a node costs a Produce request: CPU time, system calls and allocated bytes. */
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import {
   Child,
   freePorts,
@@ -21,6 +20,7 @@ import type { Table } from '../lib/table.ts'
 import { DEFAULT_LOADS } from '../limit/loads.ts'
 import type { Drive, Load } from '../limit/loads.ts'
 import { stageAt } from '../limit/stage.ts'
+import { commandSourceIn } from '../../test/harness/checkouts.ts'
 
 /** The length of the warm-up, in turns. */
 const WARM_UP_TURNS = 16
@@ -71,7 +71,7 @@ class ProfiledNode {
     const [port] = (await freePorts(1)) as [number]
     const child = new Child(process.execPath, [
       '--inspect=127.0.0.1:0',
-      join(checkout ?? projectRoot, 'src', 'cli', 'main.ts'),
+      commandSourceIn(checkout ?? projectRoot),
       ...highwaterArgs(port, temporaryFolder('layers'), {
         'log.retention.check.interval.ms': '1000',
       }),

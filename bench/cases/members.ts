@@ -1,7 +1,7 @@
 /** What a consumer group (KIP-848) of 1,000 members and 10,000 partitions costs its coordinator. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { committedOffsets } from '../../src/client/admin/index.ts'
-import { END, listOffsets } from '../../src/client/offsets/index.ts'
+import { committedOffsets } from '#client/admin'
+import { END, listOffsets } from '#client/offsets'
 import { singleNodeSettings } from '../../test/harness/broker.ts'
 import { TestClient } from '../../test/harness/client.ts'
 import { HighwaterCluster } from '../../test/harness/cluster.ts'

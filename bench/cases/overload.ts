@@ -1,6 +1,6 @@
 /** Three nodes are offered 1, 2 and 10 times what they can take: by producers, by consumers and by new connections. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { describeConfigs } from '../../src/client/admin/index.ts'
+import { describeConfigs } from '#client/admin'
 import { TestClient } from '../../test/harness/client.ts'
 import { besideBusyLoops } from '../lib/busy-loops.ts'
 import { incidentsText } from '../lib/cluster-watch.ts'

@@ -1,5 +1,5 @@
 /** What it costs to copy a small result, and to restart a reader with results. */
-import { openStateMachine } from '../../src/embedded/index.ts'
+import { openStateMachine } from '#libraries/embedded-log'
 import { temporaryFolder } from '../../test/harness/processes.ts'
 import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'

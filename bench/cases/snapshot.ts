@@ -1,5 +1,5 @@
 /** A state machine's snapshot beside `JSON.stringify`: its CPU time, and its longest pause. */
-import { openStateMachine } from '../../src/embedded/index.ts'
+import { openStateMachine } from '#libraries/embedded-log'
 import { temporaryFolder } from '../../test/harness/processes.ts'
 import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'

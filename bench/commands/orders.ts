@@ -1,5 +1,5 @@
 /** Orders of a web shop as JSON of about 180 bytes, and their schema in each format. */
-import { Prng } from '../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 
 const STATES = ['NEW', 'PAID', 'SENT']
 const CITIES = ['Graz', 'Lagos', 'Lyon', 'Osaka', 'Pune', 'Recife', 'Zürich', 'Denver']

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type * as replicated from '../../src/replicated/package/index.ts'
+import type * as replicated from '#libraries/replicated-log/package'
 
 type Tables = { counts: number; results: replicated.Outbox<number> }
 

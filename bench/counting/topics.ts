@@ -1,11 +1,11 @@
 /** Writes the input of one counting program, and reads and checks all of its output. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { batchesOf, sendFetch } from '../../src/client/consumer/index.ts'
-import { checkError } from '../../src/client/index.ts'
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
+import { checkError } from '#client'
+import { batchesOf, sendFetch } from '#client/consumer'
 import { connectTo, createTopic } from '../lib/servers.ts'
 import { whenServed } from '../lib/verify.ts'
 

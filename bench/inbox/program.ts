@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
-import type * as replicated from '../../src/replicated/package/index.ts'
+import type * as replicated from '#libraries/replicated-log/package'
 
 const [bootstrap = '', topic = '', count = '', name = '', checkout = ''] = process.argv.slice(2)
 const built = pathToFileURL(join(checkout, 'dist', 'log', 'replicated.js')).href

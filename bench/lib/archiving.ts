@@ -1,6 +1,6 @@
 /** Nodes that archive, and what their archiver says of itself. */
 import { pathToFileURL } from 'node:url'
-import type { ArchiverReport, BackupReport, ReportedPoint } from '../../src/http-reports/index.ts'
+import type { ArchiverReport, BackupReport, ReportedPoint } from '#kafka/http-reports'
 import { eventually } from '../../test/harness/eventually.ts'
 import { Metrics } from '../../test/harness/metrics.ts'
 import { freePorts } from '../../test/harness/processes.ts'

@@ -8,11 +8,7 @@ import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { connect as connectTls, createSecureContext } from 'node:tls'
 import type { SecureContext } from 'node:tls'
-import {
-  encodeRequest,
-  SaslAuthenticateRequest,
-  SaslHandshakeRequest,
-} from '../../src/protocol/index.ts'
+import { encodeRequest, SaslAuthenticateRequest, SaslHandshakeRequest } from '#kafka/protocol'
 import { clientHello, PING } from '../../test/harness/tls/ping.ts'
 
 const CLIENTS = 1_000

@@ -1,8 +1,8 @@
 /** The loads on one busy topic of a cluster, and the count of what they have written. */
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { commitOffsets, END, listOffsets, outsider } from '../../src/client/offsets/index.ts'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
+import { askCoordinator } from '#client/admin'
+import { commitOffsets, END, listOffsets, outsider } from '#client/offsets'
 import type { Figures } from './beside-apache.ts'
 import { makeBatch, produceFrame } from './frames.ts'
 import { runProducer } from './java-producer.ts'

@@ -1,6 +1,6 @@
 /** Request frames, made once and sent many times: the client must cost as little as possible. */
-import { encodeRequest, FetchRequest, ProduceRequest } from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import { encodeRequest, FetchRequest, ProduceRequest } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 
 export interface Load {
   readonly name: string

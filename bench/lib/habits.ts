@@ -1,5 +1,5 @@
 /** The three kinds of client that overload a cluster, each with its prepared requests. */
-import { ApiVersionsRequest, encodeRequest, MetadataRequest } from '../../src/protocol/index.ts'
+import { ApiVersionsRequest, encodeRequest, MetadataRequest } from '#kafka/protocol'
 import { FETCH_BYTES, fetchErrorCode, makeBatch, produceFrame, Sequential } from './frames.ts'
 import type { Habit } from './honest-client.ts'
 import { produceErrorCode } from './loads.ts'

@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
-import { errorCodes } from '../../src/protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
 import { ResponseSampler } from './responses.ts'
 
 /** A connection is given up when it has owed a response for so long. */

@@ -10,6 +10,7 @@ import { openSync, writeSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
 import { join } from 'node:path'
+import type { Message } from '#kafka/codec'
 import {
   ApiVersionsResponse,
   decodeRequest,
@@ -19,10 +20,9 @@ import {
   MetadataResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import type { RequestFrame } from '../../src/protocol/index.ts'
-import { FrameReader } from '../../src/rpc/index.ts'
-import type { Message } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
+import type { RequestFrame } from '#kafka/protocol'
+import { FrameReader } from '#kafka/rpc'
 import { crc32c as crc32cOf } from './native-crc.ts'
 
 const NODE_ID = 1

@@ -1,5 +1,5 @@
 /** A small ledger that logs each change as JSON: with `openStateMachine`, and by hand on SQLite. */
-import type { OpenLogOptions } from '../../src/embedded/index.ts'
+import type { OpenLogOptions } from '#libraries/embedded-log'
 import {
   builtLibrary,
   DEFAULT_STORE,

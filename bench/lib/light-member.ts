@@ -4,13 +4,10 @@
  * once, and leaves out what has not changed.
  */
 import { randomUUID } from 'node:crypto'
-import { checkError } from '../../src/client/index.ts'
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import type { Draft } from '../../src/wire/index.ts'
+import type { Draft } from '#kafka/codec'
+import { ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { checkError } from '#client'
 
 const LEAVE_EPOCH = -1
 /** Java's default `max.poll.interval.ms`. */

@@ -1,13 +1,8 @@
 /** Single requests to a partition's leader, and how long they take. All throw at an error code. */
-import { checkError } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import {
-  FetchRequest,
-  FetchResponse,
-  ProduceRequest,
-  ProduceResponse,
-} from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { FetchRequest, FetchResponse, ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
 import { median } from './figures.ts'
 import { fetchRequest } from './frames.ts'
 

@@ -1,5 +1,5 @@
 /** A cluster with the topics of the case `overload`. It takes one load at a time, and recovers after each. */
-import { electLeaders } from '../../src/client/admin/index.ts'
+import { electLeaders } from '#client/admin'
 import type { TestClient } from '../../test/harness/client.ts'
 import { describeError, eventually } from '../../test/harness/eventually.ts'
 import { runOk } from '../../test/harness/processes.ts'

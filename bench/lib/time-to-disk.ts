@@ -4,10 +4,10 @@
  * partition, so the record of round `n` has the offset `n` everywhere.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkError } from '../../src/client/index.ts'
-import type { NodeReplicas } from '../../src/client/http/index.ts'
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { checkError } from '#client'
+import type { NodeReplicas } from '#client/http'
 import { makeBatch } from './frames.ts'
 import type { LedPartition } from './one-at-a-time.ts'
 import { connectTo } from './servers.ts'

@@ -1,5 +1,5 @@
 /** A bank that moves money between accounts: with `openStateMachine`, by hand on the log, and on SQLite. */
-import type { OpenLogOptions } from '../../src/embedded/index.ts'
+import type { OpenLogOptions } from '#libraries/embedded-log'
 import {
   BLOCKING_STORE,
   builtLibrary,

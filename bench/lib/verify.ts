@@ -5,9 +5,9 @@ import {
   FetchResponse,
   ListOffsetsRequest,
   ListOffsetsResponse,
-} from '../../src/protocol/index.ts'
-import { offsetEndOf, readBatchHeader, verifyBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import { offsetEndOf, readBatchHeader, verifyBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
 import { fetchRequest } from './frames.ts'
 import { connectTo } from './servers.ts'
 

@@ -3,7 +3,7 @@
  * send prepared frames, so that they take little of the processors that they share with the nodes.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkError } from '../../src/client/index.ts'
+import { checkError } from '#client'
 import { FETCH_WAIT_MS, fetchErrorCode, fetchFrame } from './frames.ts'
 import type { LedPartition } from './one-at-a-time.ts'
 import { pump } from './pump.ts'

@@ -1,8 +1,8 @@
 /** Records that compress as real ones do: events of a web shop, as JSON of 200 bytes. */
 import { buffer } from 'node:stream/consumers'
 import { createZstdCompress } from 'node:zlib'
-import { BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE, buildBatch } from '../../src/records/index.ts'
-import type { Codec } from '../../src/records/index.ts'
+import { BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE, buildBatch } from '#kafka/records'
+import type { Codec } from '#kafka/records'
 import { crc32c } from '../lib/native-crc.ts'
 
 export const EVENT_BYTES = 200

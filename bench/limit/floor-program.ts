@@ -11,15 +11,15 @@ import { ftruncateSync, openSync, readSync, writeSync, writevSync } from 'node:f
 import { createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
 import { join } from 'node:path'
-import { BATCH_HEADER_SIZE, decompress } from '../../src/records/index.ts'
-import { FrameReader } from '../../src/rpc/index.ts'
+import { BATCH_HEADER_SIZE, decompress } from '#kafka/records'
+import { FrameReader } from '#kafka/rpc'
 import { MIB } from '../lib/figures.ts'
 import { FETCH_BYTES } from '../lib/frames.ts'
+import { crc32c } from '../lib/native-crc.ts'
 import { AT, CODECS } from './events.ts'
 import { FloorFlush } from './floor-flush.ts'
 import { fetchedSizeAt, PARTITION_ANSWER_BYTES, producedErrorAt } from './replay.ts'
 import type { ProduceVersion } from './replay.ts'
-import { crc32c } from '../lib/native-crc.ts'
 
 /** Nobody reads these topics, so their files are emptied when they have the size of a segment. */
 const SEGMENT_BYTES: Readonly<Record<string, number>> = {

@@ -1,5 +1,5 @@
 /** The loads under which the server is the limit. bench/README.md describes them. */
-import type { Codec } from '../../src/records/index.ts'
+import type { Codec } from '#kafka/records'
 import { MIB } from '../lib/figures.ts'
 import { produceFrame } from '../lib/frames.ts'
 import { pump } from '../lib/pump.ts'

@@ -5,7 +5,7 @@ import {
   ListOffsetsResponse,
   MetadataRequest,
   MetadataResponse,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
 import { connectTo, createTopic } from '../lib/servers.ts'
 import type { Settings } from '../lib/servers.ts'
 

@@ -4,7 +4,7 @@
  */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type * as built from '../../src/queue/package/index.ts'
+import type * as built from '#libraries/queue/package'
 
 export interface Mail {
   readonly to: string

@@ -1,6 +1,6 @@
-import { groupOffsets } from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { withProcessKeptAlive, nodeClientIo } from '../../src/io/index.ts'
+import { withProcessKeptAlive, nodeClientIo } from '#foundation/io'
+import { ClusterClient } from '#client'
+import { groupOffsets } from '#client/admin'
 
 /** How many records a share group has not finished, by its stored state. NaN if that is unknown. */
 export async function shareLag(port: number, group: string): Promise<number> {

@@ -7,15 +7,16 @@
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
-import type * as Library from '../../src/queue/package/index.ts'
+import type * as Library from '#libraries/queue/package'
 import { startHighwaterCluster } from '../lib/clusters.ts'
+import { librarySourceIn } from '../../test/harness/checkouts.ts'
 
 const WARM_UP_MS = 2_000
 const MEASURED_MS = 4_000
 const JOB = 'x'.repeat(200)
 
 const checkout = resolve(process.argv[2] ?? '.')
-const entry = pathToFileURL(`${checkout}/src/queue/package/index.ts`).href
+const entry = pathToFileURL(librarySourceIn(checkout, 'queue')).href
 const { openQueue } = (await import(entry)) as typeof Library
 
 /** Prints how often `step` ends in a second, while each caller repeats it. */

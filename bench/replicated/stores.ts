@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { deserialize, serialize } from 'node:v8'
-import type * as built from '../../src/replicated/package/index.ts'
+import type * as built from '#libraries/replicated-log/package'
 
 export interface Place {
   readonly kind: keyof typeof STORES

@@ -1,9 +1,9 @@
 /** A store whose outbox feeds the job queue, as docs/guides/outboxes.md shows it. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { AnyStore, LogEvent, Outbox, OutboxMessage } from '../../src/embedded/index.ts'
-import type * as queues from '../../src/queue/package/index.ts'
-import type * as replicated from '../../src/replicated/package/index.ts'
+import type { AnyStore, LogEvent, Outbox, OutboxMessage } from '#libraries/embedded-log'
+import type * as queues from '#libraries/queue/package'
+import type * as replicated from '#libraries/replicated-log/package'
 import { msOf } from '../lib/figures.ts'
 import { serveCommands } from '../lib/remote-commands.ts'
 import { builtLibrary } from '../lib/stores.ts'

@@ -1,8 +1,8 @@
 /** One wallet or store of the case `store`, in a process of its own. Its argument is the checkout. */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { AnyStore } from '../../src/embedded/index.ts'
-import type * as replicated from '../../src/replicated/package/index.ts'
+import type { AnyStore } from '#libraries/embedded-log'
+import type * as replicated from '#libraries/replicated-log/package'
 import { msOf, peakBytesOf } from '../lib/figures.ts'
 import { serveCommands } from '../lib/remote-commands.ts'
 import { builtLibrary } from '../lib/stores.ts'

@@ -1,6 +1,6 @@
 /** A store on a cluster whose timers are all due in a day or later. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type * as replicated from '../../src/replicated/package/index.ts'
+import type * as replicated from '#libraries/replicated-log/package'
 import { serveCommands } from '../lib/remote-commands.ts'
 
 type Tables = { expiries: replicated.Outbox<string> }

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
-import type { AnyStore } from '../../src/embedded/index.ts'
+import type { AnyStore } from '#libraries/embedded-log'
 import { connectSqlite, gathered, nodeSqlite } from '../lib/stores.ts'
 
 export const ACCOUNTS = 1000

@@ -7,8 +7,8 @@
  */
 import { appendFileSync, existsSync, readFileSync, writeSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { World } from '../../sim/index.ts'
-import type { Machine } from '../../sim/index.ts'
+import { World } from '../../src/foundation/simulated/index.ts'
+import type { Machine } from '../../src/foundation/simulated/index.ts'
 import { subjects } from './subjects.ts'
 import type { Inbox, Message, OpenSubject, Subject } from './subjects.ts'
 

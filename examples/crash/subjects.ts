@@ -1,6 +1,6 @@
 /** The examples as numbered operations: operation n does the same whenever it is run, and after k of them the state is known. */
 import { isDeepStrictEqual } from 'node:util'
-import type { LogIo } from '../../src/embedded/index.ts'
+import type { LogIo } from '../../src/libraries/embedded-log/index.ts'
 import { openCache } from '../cache/cache.js'
 import { openStore } from '../kv/kv.js'
 import { openOutbox } from '../outbox/outbox.js'

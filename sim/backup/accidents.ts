@@ -3,9 +3,9 @@
  * after another: on empty disks, on snapshots of any earlier one, or as a clone beside the last.
  * Meanwhile objects of the archive are damaged. `lines.ts` judges what they all have written.
  */
-import { present } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
-import type { ArchiverReport } from '../../src/http-reports/index.ts'
+import { present } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import type { ArchiverReport } from '#kafka/http-reports'
 import { createTopic } from '../cluster/transactions/requests.ts'
 import { Violation } from '../violation.ts'
 import { disksOf, Life } from './life.ts'

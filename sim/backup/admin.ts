@@ -1,6 +1,6 @@
 /** The administrator: makes and deletes topics, settings and ACLs. */
-import type { Uuid } from '../../src/base/index.ts'
-import * as kafka from '../../src/protocol/index.ts'
+import type { Uuid } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
 import { createTopic, expectOneOf } from '../cluster/transactions/requests.ts'
 import type { User } from './scene.ts'
 import { factNames, INPUTS, LogShadow, SCRATCH } from './shadow.ts'

@@ -8,14 +8,14 @@
  * - An exact point has all events to which its store refers, and no value that was erased before.
  * - No gap is hidden: each record that has expired is in some point, or in a gap of some point.
  */
-import { completeUntilMsOf } from '../../src/archive/index.ts'
-import type { ArchivedLog, ArchiveReader, Block, Point } from '../../src/archive/index.ts'
-import { decodeMetadataFile } from '../../src/backup/metadata-file.ts'
-import { METADATA_FILE } from '../../src/backup/names.ts'
-import { OFFSETS_TOPIC } from '../../src/metadata/index.ts'
-import type { MetadataImage } from '../../src/metadata/index.ts'
-import { readRecords, wholeBatches } from '../../src/records/index.ts'
-import type { RecordView } from '../../src/records/index.ts'
+import { OFFSETS_TOPIC } from '#kafka/metadata'
+import type { MetadataImage } from '#kafka/metadata'
+import { readRecords, wholeBatches } from '#kafka/records'
+import type { RecordView } from '#kafka/records'
+import { completeUntilMsOf } from '#storage/archive'
+import type { ArchivedLog, ArchiveReader, Block, Point } from '#storage/archive'
+import { decodeMetadataFile } from '../../src/operations/backup/metadata-file.ts'
+import { METADATA_FILE } from '../../src/operations/backup/names.ts'
 import { Violation } from '../violation.ts'
 import { checkLog, checkMetadata, checkOffset, isInGap, momentOf } from './checks.ts'
 import { checkErased } from './erasure.ts'

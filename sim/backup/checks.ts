@@ -8,9 +8,9 @@
  *   a reported gap covers it.
  * - The compacted topic has the state that it had at its end offset.
  */
-import type { Gap, PointSummary } from '../../src/archive/index.ts'
-import type { MetadataImage } from '../../src/metadata/index.ts'
-import type { RecordView } from '../../src/records/index.ts'
+import type { MetadataImage } from '#kafka/metadata'
+import type { RecordView } from '#kafka/records'
+import type { Gap, PointSummary } from '#storage/archive'
 import { Violation } from '../violation.ts'
 import { EXPIRY_MS } from './profile.ts'
 import type { Scene } from './scene.ts'

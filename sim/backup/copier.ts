@@ -1,5 +1,5 @@
-import type { TopicPartition } from '../../src/base/index.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { TransactionalProducer } from '../cluster/transactions/producer.ts'
 import { expectOneOf, fetchRecords, stableOffset } from '../cluster/transactions/requests.ts'
 import { Violation } from '../violation.ts'

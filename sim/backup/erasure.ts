@@ -1,6 +1,6 @@
 /** An operator erases the compacted topic. No later point may keep a value that had been replaced by then. */
-import { EraseRecordsApi } from '../../src/protocol/extensions/index.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
+import { EraseRecordsApi } from '#kafka/protocol/extensions'
 import { expectOneOf } from '../cluster/transactions/requests.ts'
 import { Violation } from '../violation.ts'
 import type { LogContent, Moment } from './checks.ts'

@@ -5,10 +5,10 @@
  * - A point has all that the exact point before it in its line had, so cleaning loses no history.
  * - The point of a good status can be read whole, and equals its cluster.
  */
-import type { ArchiveReader } from '../../src/archive/index.ts'
-import { decodeMetadataFile, METADATA_FILE, partitionOfLog } from '../../src/backup/index.ts'
-import { present } from '../../src/base/index.ts'
-import { readRecords, wholeBatches } from '../../src/records/index.ts'
+import { present } from '#foundation/base'
+import { readRecords, wholeBatches } from '#kafka/records'
+import type { ArchiveReader } from '#storage/archive'
+import { decodeMetadataFile, METADATA_FILE, partitionOfLog } from '#operations/backup'
 import { Violation } from '../violation.ts'
 import { LASTING, lastingTopicsOf, textOf } from './life.ts'
 import type { Contents, Life } from './life.ts'

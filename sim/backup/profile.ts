@@ -7,10 +7,10 @@
  *
  * Checks. `checks.ts`, `audit.ts`, `restored.ts` and `lines.ts` list them.
  */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
+import { World } from '#foundation/simulated'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 /** The faults last for `operations` times this long. */

@@ -2,11 +2,11 @@
  * The faults that aim at the archiver. It is found by its ListOffsets requests, which no other part
  * of a node sends in this profile.
  */
-import type { Prng } from '../../src/base/index.ts'
-import type { Connection, Network } from '../../src/io/index.ts'
+import type { Prng } from '#foundation/base'
+import type { Connection, Network } from '#foundation/io'
+import type { SimProcess } from '#foundation/simulated'
 import type { ClusterNode } from '../cluster/cluster.ts'
 import type { Nemesis } from '../cluster/nemesis.ts'
-import type { SimProcess } from '../index.ts'
 import type { ARCHIVER_FAULT_KINDS } from './profile.ts'
 import type { Scene } from './scene.ts'
 import { STORE } from './shadow.ts'

@@ -7,9 +7,9 @@
  * - The pipelines run to their end, and then each input is there once.
  * - A new producer gets an id that the original cluster has never given out, not even after the point.
  */
-import type { TopicPartition } from '../../src/base/index.ts'
-import type { MetadataImage } from '../../src/metadata/index.ts'
-import type { RecordView } from '../../src/records/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import type { MetadataImage } from '#kafka/metadata'
+import type { RecordView } from '#kafka/records'
 import {
   endOffset,
   fetchRecords,

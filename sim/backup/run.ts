@@ -2,11 +2,11 @@
  * Runs one seed of the backup profile. Clients work during faults. Then an exact point must come,
  * the original cluster is destroyed, and some points are restored. Then come the accidents.
  */
-import type { Point } from '../../src/archive/index.ts'
-import { TRANSACTION_VERSION } from '../../src/metadata/index.ts'
+import type { Trace } from '#foundation/simulated'
+import { TRANSACTION_VERSION } from '#kafka/metadata'
+import type { Point } from '#storage/archive'
 import { CLUSTER_ID, featureRecords } from '../cluster/cluster.ts'
 import { Scenario } from '../cluster/scenario.ts'
-import type { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { Accidents } from './accidents.ts'
 import { addTopic, keepChanging, keepRecreating } from './admin.ts'

@@ -1,5 +1,5 @@
 /** What all parts of a run of the backup profile share. */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import type { SimClient } from '../client.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { NodePlan } from '../cluster/profile.ts'

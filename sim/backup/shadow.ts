@@ -1,6 +1,6 @@
 /** All that the clients of the original cluster have done, and when. Times are those of a true wall clock. */
-import type { TopicPartition, Uuid } from '../../src/base/index.ts'
-import { logNameOf } from '../../src/backup/names.ts'
+import type { TopicPartition, Uuid } from '#foundation/base'
+import { logNameOf } from '../../src/operations/backup/names.ts'
 
 /** The pipelines read this topic, one partition each, and write every record to both partitions of {@link OUTPUTS}. */
 export const INPUTS = 'inputs'

@@ -1,14 +1,19 @@
 /** The store of a run: its faults, and a record of all that it has ever held. */
-import { ArchiveReader } from '../../src/archive/index.ts'
-import type { PointSummary } from '../../src/archive/index.ts'
-import { PACKS, parsePointKey, placeOfId, summaryOf } from '../../src/archive/format/names.ts'
-import { present } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
-import { sleep } from '../../src/io/index.ts'
-import type { ObjectStore } from '../../src/io/index.ts'
+import { present } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { sleep } from '#foundation/io'
+import type { ObjectStore } from '#foundation/io'
+import { ROUGH_STORE, SimStore } from '#foundation/simulated'
+import type { SimProcess, StoreFaults, StoreRequest } from '#foundation/simulated'
+import { ArchiveReader } from '#storage/archive'
+import type { PointSummary } from '#storage/archive'
+import {
+  PACKS,
+  parsePointKey,
+  placeOfId,
+  summaryOf,
+} from '../../src/storage/archive/format/names.ts'
 import { CLUSTER_ID } from '../cluster/cluster.ts'
-import { ROUGH_STORE, SimStore } from '../index.ts'
-import type { SimProcess, StoreFaults, StoreRequest } from '../index.ts'
 import { EXPIRY_MS } from './profile.ts'
 import type { STORE_FAULT_KINDS } from './profile.ts'
 import type { Scene } from './scene.ts'

@@ -1,6 +1,6 @@
 /** The producers without transactions, and the group that commits offsets. */
-import * as kafka from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { expectOneOf } from '../cluster/transactions/requests.ts'
 import { groupShard } from '../cluster/transactions/router.ts'
 import type { Router } from '../cluster/transactions/router.ts'

@@ -15,7 +15,7 @@ const profiles = ['queue', 'quorum'] as const
 
 function jobsOf(goal: Partial<Goal>, played: Job[] = [], elapsedMs = 0): Job[] {
   const whole = { profiles, count: null, minutes: null, min: 1, since: null, ...goal }
-  const weights = weightsOf(profiles, new Map([['src/queue/api.ts', 9]]))
+  const weights = weightsOf(profiles, new Map([['src/libraries/queue/api.ts', 9]]))
   const firstSeeds = { queue: 100, quorum: 500 }
   const schedule = new Schedule({ goal: whole, firstSeeds }, played, weights)
   return Array.from({ length: 100 }, () => schedule.next(elapsedMs) ?? []).flat()
@@ -39,7 +39,11 @@ test('after an interruption, exactly the seeds without a result are played', () 
 })
 
 test('only code within the subject of a profile raises its weight', () => {
-  const changes = ['src/queue/a.test.ts', 'src/queue/README.md', 'src/queues/a.ts']
+  const changes = [
+    'src/libraries/queue/a.test.ts',
+    'src/libraries/queue/README.md',
+    'src/queues/a.ts',
+  ]
   const weights = weightsOf(profiles, new Map(changes.map((path) => [path, 50])))
   expect([...weights.values()]).toEqual([1, 1])
   const paths = Object.values(SUBJECTS).flatMap((it) => it.split(' '))

@@ -4,32 +4,39 @@ import type { ProfileName } from '../simulations.ts'
 
 /** The beginnings of paths. Whole nodes run nearly all of `src/`, so imports would not tell them apart. */
 export const SUBJECTS: Readonly<Record<ProfileName, string>> = {
-  storage: 'sim/storage src/log src/records src/node/storage',
-  cluster: 'sim/cluster src/replication src/controller src/quorum src/metadata src/node src/server',
+  storage: 'sim/storage src/storage/log src/kafka/records src/app/node/storage',
+  cluster:
+    'sim/cluster src/broker/replication src/broker/controller src/broker/quorum src/kafka/metadata src/app/node src/broker/server',
   transactions:
-    'sim/cluster/transactions src/coordinators/transactions src/partition-leader/transactions src/log',
-  disks: 'sim/cluster/disks src/log src/node/storage src/replication/log-verification',
-  cuts: 'sim/cluster/cuts src/log src/replication src/controller/partitions',
+    'sim/cluster/transactions src/broker/coordinators/transactions src/broker/partition-leader/transactions src/storage/log',
+  disks:
+    'sim/cluster/disks src/storage/log src/app/node/storage src/broker/replication/log-verification',
+  cuts: 'sim/cluster/cuts src/storage/log src/broker/replication src/broker/controller/partitions',
   'transaction-cuts':
-    'sim/cluster/cuts src/coordinators/transactions src/partition-leader/transactions src/log',
-  groups: 'sim/groups src/coordinators src/partition-leader/share',
-  queue: 'sim/queue src/queue src/client src/partition-leader/share src/coordinators/share-state',
-  registry: 'sim/registry src/registry src/formats',
-  replicated: 'sim/replicated src/replicated src/machine src/client',
-  join: 'sim/join src/node/cluster src/node/storage src/quorum',
-  degraded: 'sim/cluster/degraded src/liveness src/log/disk src/replication',
-  slow: 'sim/cluster/slow.ts sim/cluster/stalls.ts src/liveness src/rpc',
-  overload: 'sim/overload src/server/admission src/server/connections src/server/fetch',
-  outage: 'sim/outage src/controller/partitions src/replication/log-verification',
-  security: 'sim/security src/security',
-  requests: 'sim/requests src/protocol src/wire src/server/handlers',
-  backup: 'sim/backup src/backup src/archive',
-  compaction: 'sim/compaction src/log/compaction',
-  quorum: 'sim/quorum src/quorum/core',
-  embedded: 'sim/embedded src/embedded src/machine src/log',
-  'embedded-store': 'sim/store src/store src/machine src/embedded',
-  'replicated-store': 'sim/store src/store src/machine src/replicated src/client/transactional',
-  'store-on-kafka': 'sim/store src/store src/replicated src/client/transactional',
+    'sim/cluster/cuts src/broker/coordinators/transactions src/broker/partition-leader/transactions src/storage/log',
+  groups: 'sim/groups src/broker/coordinators src/broker/partition-leader/share',
+  queue:
+    'sim/queue src/libraries/queue src/client src/broker/partition-leader/share src/broker/coordinators/share-state',
+  registry: 'sim/registry src/broker/registry src/kafka/schemas',
+  replicated: 'sim/replicated src/libraries/replicated-log src/libraries/state-machine src/client',
+  join: 'sim/join src/app/node/cluster src/app/node/storage src/broker/quorum',
+  degraded: 'sim/cluster/degraded src/broker/liveness src/storage/log/disk src/broker/replication',
+  slow: 'sim/cluster/slow.ts sim/cluster/stalls.ts src/broker/liveness src/kafka/rpc',
+  overload:
+    'sim/overload src/broker/server/admission src/broker/server/connections src/broker/server/fetch',
+  outage: 'sim/outage src/broker/controller/partitions src/broker/replication/log-verification',
+  security: 'sim/security src/kafka/security',
+  requests: 'sim/requests src/kafka/protocol src/kafka/codec src/broker/server/handlers',
+  backup: 'sim/backup src/operations/backup src/storage/archive',
+  compaction: 'sim/compaction src/storage/log/compaction',
+  quorum: 'sim/quorum src/broker/quorum/core',
+  embedded: 'sim/embedded src/libraries/embedded-log src/libraries/state-machine src/storage/log',
+  'embedded-store':
+    'sim/store src/libraries/store src/libraries/state-machine src/libraries/embedded-log',
+  'replicated-store':
+    'sim/store src/libraries/store src/libraries/state-machine src/libraries/replicated-log src/client/transactional',
+  'store-on-kafka':
+    'sim/store src/libraries/store src/libraries/replicated-log src/client/transactional',
 }
 
 const WITHOUT_NODES: readonly ProfileName[] = ['compaction', 'quorum', 'embedded', 'embedded-store']

@@ -1,9 +1,9 @@
 /** The cluster profile repeats itself, and each of its checkers fails a sabotaged run. */
 import { describe, expect, test } from 'vitest'
-import { assert } from '../../src/base/index.ts'
-import type { RunningNode } from '../../src/node/index.ts'
+import { assert } from '#foundation/base'
+import { Trace } from '#foundation/simulated'
+import type { RunningNode } from '#app/node'
 import { changing } from '../changing.ts'
-import { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { drawCluster, LOG_DIR } from './profile.ts'
 import { runCluster } from './run.ts'

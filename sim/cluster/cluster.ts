@@ -1,18 +1,14 @@
-import { loadGroupKinds } from '../../src/coordinators/groups/index.ts'
-import { DiskError } from '../../src/io/index.ts'
-import type { Io } from '../../src/io/index.ts'
-import {
-  METADATA_VERSION,
-  METADATA_VERSION_LATEST,
-  metadataRecord,
-} from '../../src/metadata/index.ts'
-import type { MetadataRecord } from '../../src/metadata/index.ts'
-import { startNode } from '../../src/node/index.ts'
-import type { RunningNode } from '../../src/node/index.ts'
-import { formatDirectories } from '../../src/quorum/index.ts'
+import { DiskError } from '#foundation/io'
+import type { Io } from '#foundation/io'
+import { simJobPools } from '#foundation/simulated'
+import type { Machine, SimProcess, World } from '#foundation/simulated'
+import { METADATA_VERSION, METADATA_VERSION_LATEST, metadataRecord } from '#kafka/metadata'
+import type { MetadataRecord } from '#kafka/metadata'
+import { loadGroupKinds } from '#broker/coordinators/groups'
+import { formatDirectories } from '#broker/quorum'
+import { startNode } from '#app/node'
+import type { RunningNode } from '#app/node'
 import { gatherOften } from '../gathering.ts'
-import { simJobPools } from '../index.ts'
-import type { Machine, SimProcess, World } from '../index.ts'
 import { checkInvariants, reportAssertions } from './invariants.ts'
 import { LOG_DIR } from './profile.ts'
 import type { ClusterPlan, NodePlan } from './profile.ts'

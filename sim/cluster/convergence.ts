@@ -1,4 +1,5 @@
 /** Checks, with client requests only, that the cluster has recovered after the last fault. */
+import type { Decoded, Message } from '#kafka/codec'
 import {
   FetchRequest,
   FetchResponse,
@@ -8,12 +9,11 @@ import {
   MetadataResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-} from '../../src/protocol/index.ts'
-import type { Decoded, Message } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
+import type { SimClient } from '../client.ts'
 import { fetchedOf, readFetched } from '../storage/fetching.ts'
 import { fetchedOffset } from '../storage/operations/fetch-offset.ts'
 import type { ScannedBatch } from '../storage/partition-shadow.ts'
-import type { SimClient } from '../client.ts'
 import { findCoordinator, offsetFetchOf } from './operations/groups.ts'
 import { produceIdempotent } from './operations/produce.ts'
 import type { ClusterShadow, Target, TopicShadow } from './shadow.ts'

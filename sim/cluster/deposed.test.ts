@@ -4,9 +4,9 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
-import * as kafka from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { Message } from '../../src/wire/index.ts'
+import type { Message } from '#kafka/codec'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import type { ClusterNode } from './cluster.ts'
 import { CONTROLLER_PORT } from './profile.ts'
 import { FIRST, TOPIC } from './transactions/plan.ts'

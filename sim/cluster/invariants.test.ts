@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { Trace } from '#foundation/simulated'
 import { drawBackup } from '../backup/profile.ts'
 import { BackupScenario } from '../backup/run.ts'
-import { Trace } from '../index.ts'
 import { drawRegistry } from '../registry/profile.ts'
 import { RegistryScenario } from '../registry/run.ts'
 

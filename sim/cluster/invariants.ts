@@ -1,7 +1,7 @@
 /** Holds the simulated nodes to their own assertions and invariants. Neither changes a trace. */
-import { AssertionError } from '../../src/base/index.ts'
-import type { RunningNode } from '../../src/node/index.ts'
-import type { World } from '../index.ts'
+import { AssertionError } from '#foundation/base'
+import type { World } from '#foundation/simulated'
+import type { RunningNode } from '#app/node'
 import { Violation } from '../violation.ts'
 
 /** Runs the costly checks of a node's modules. Call it between two steps of the node's process. */

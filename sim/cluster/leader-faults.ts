@@ -1,6 +1,6 @@
 /** The faults that strike a node because it leads the first partition of a topic. */
-import type { Prng } from '../../src/base/index.ts'
-import * as kafka from '../../src/protocol/index.ts'
+import type { Prng } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
 import type { SimClient } from '../client.ts'
 import type { Cluster } from './cluster.ts'
 import type { Nemesis } from './nemesis.ts'

@@ -1,6 +1,6 @@
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
+import type { DiskOperation, Machine, World } from '#foundation/simulated'
 import type { SimClient } from '../client.ts'
-import type { DiskOperation, Machine, World } from '../index.ts'
 import type { Cluster, ClusterNode } from './cluster.ts'
 import { isOutOfSync, leaveMark } from './out-of-sync.ts'
 import type { Mark } from './out-of-sync.ts'

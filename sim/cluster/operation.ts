@@ -1,4 +1,4 @@
-import { errorCodes, errorName } from '../../src/protocol/index.ts'
+import { errorCodes, errorName } from '#kafka/protocol'
 import { definerFor } from '../operation.ts'
 import type { AnyOperation, Sampling as SamplingOf } from '../operation.ts'
 import { Violation } from '../violation.ts'

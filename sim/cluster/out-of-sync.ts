@@ -2,6 +2,7 @@
  * Finds out whether a dead node has left every ISR, so that its disk may be wiped. Metadata can be
  * stale. So we first commit a config change as a mark, and trust only a node that has seen it.
  */
+import type { Decoded } from '#kafka/codec'
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -9,8 +10,7 @@ import {
   IncrementalAlterConfigsResponse,
   MetadataRequest,
   MetadataResponse,
-} from '../../src/protocol/index.ts'
-import type { Decoded } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
 import type { SimClient } from '../client.ts'
 
 const TOPIC = 2

@@ -14,9 +14,9 @@
  * exactly once and at its offset. Within two minutes after the last fault, all replicas are in sync
  * and have the same bytes. `transactions/workload.ts` has the checks for transactions.
  */
-import type { Prng } from '../../src/base/index.ts'
-import { World } from '../index.ts'
-import type { SimNetworkOptions, VolumeOptions } from '../index.ts'
+import type { Prng } from '#foundation/base'
+import { World } from '#foundation/simulated'
+import type { SimNetworkOptions, VolumeOptions } from '#foundation/simulated'
 import { withJournal } from '../journal-size.ts'
 import type { ProfileBounds } from '../seeds.ts'
 import { drawTransactions, TIMEOUT_CHECK_MS } from './transactions/plan.ts'

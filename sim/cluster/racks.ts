@@ -2,9 +2,9 @@
  * The racks of a seed's nodes, and what docs/concepts/durability.md promises for them. This shares
  * no code with the nodes' rule.
  */
-import type { TopicPartition } from '../../src/base/index.ts'
-import type { MetadataImage } from '../../src/metadata/index.ts'
-import { World } from '../index.ts'
+import type { TopicPartition } from '#foundation/base'
+import { World } from '#foundation/simulated'
+import type { MetadataImage } from '#kafka/metadata'
 import type { ClusterProfile, RackLayout } from './profile.ts'
 
 /** The rack of each node, by its id. Node 1 is the only one that every cluster has. */

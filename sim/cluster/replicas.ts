@@ -1,6 +1,6 @@
 /** Compares the log files of all replicas, byte by byte, after the workload has ended. */
-import type { Disk } from '../../src/io/index.ts'
-import { readBatchHeader, verifyBatch } from '../../src/records/index.ts'
+import type { Disk } from '#foundation/io'
+import { readBatchHeader, verifyBatch } from '#kafka/records'
 import { Violation } from '../violation.ts'
 import type { Cluster } from './cluster.ts'
 import { LOG_DIR } from './profile.ts'

@@ -1,7 +1,7 @@
 /** Bit rot in the flushed batches of a stopped node. It never hits the last good copy. */
-import type { Prng } from '../../src/base/index.ts'
-import type { Disk } from '../../src/io/index.ts'
-import type { Machine } from '../index.ts'
+import type { Prng } from '#foundation/base'
+import type { Disk } from '#foundation/io'
+import type { Machine } from '#foundation/simulated'
 import { LOG_DIR } from './profile.ts'
 import { batchesIn } from './replicas.ts'
 import type { StoredBatch } from './replicas.ts'

@@ -1,8 +1,8 @@
 /**
  * Runs one seed of the cluster profile: clients work during faults, then the cluster must recover.
  */
+import { Trace } from '#foundation/simulated'
 import { spoilIndexes } from '../bad-indexes.ts'
-import { Trace } from '../index.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import type { Workload } from '../workload.ts'

@@ -1,6 +1,6 @@
-import { sleep } from '../../src/io/index.ts'
+import { sleep } from '#foundation/io'
+import type { SimProcess, World } from '#foundation/simulated'
 import type { SimClient } from '../client.ts'
-import type { SimProcess, World } from '../index.ts'
 import { Poller } from '../poller.ts'
 import type { PollerOptions } from '../poller.ts'
 import { runToEnd } from '../seeds.ts'

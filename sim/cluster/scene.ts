@@ -1,5 +1,5 @@
-import { World } from '../index.ts'
-import type { SimNetworkOptions, Trace } from '../index.ts'
+import { World } from '#foundation/simulated'
+import type { SimNetworkOptions, Trace } from '#foundation/simulated'
 import { poisonReturnedMemory } from '../poison.ts'
 import { Cluster } from './cluster.ts'
 import type { ClusterPlan } from './profile.ts'

@@ -1,4 +1,4 @@
-import type { SimProcess } from '../index.ts'
+import type { SimProcess } from '#foundation/simulated'
 import type { Cluster } from './cluster.ts'
 
 /** Restarts dead nodes until `isOver`, as a service manager does. It waits on the clock of `clerk`. */

@@ -11,9 +11,9 @@
  *
  * Two seeds of five play a story of `stalls.ts` instead, with stalls that outlast the timeouts.
  */
-import { failureOf } from '../../src/world/index.ts'
-import { World } from '../index.ts'
-import type { Trace } from '../index.ts'
+import { failureOf } from '#foundation/simulated'
+import { World } from '#foundation/simulated'
+import type { Trace } from '#foundation/simulated'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome, ProfileBounds, Simulation } from '../seeds.ts'
 import { Violation } from '../violation.ts'

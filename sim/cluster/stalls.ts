@@ -1,6 +1,6 @@
 /** Two stories of three nodes with default timeouts, which stall for longer than those timeouts. */
-import * as kafka from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { Violation } from '../violation.ts'
 import type { ClusterNode } from './cluster.ts'
 import { FIRST, TOPIC } from './transactions/plan.ts'

@@ -4,8 +4,8 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import * as kafka from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import type { ClusterNode } from './cluster.ts'
 import { FIRST, TOPIC } from './transactions/plan.ts'
 import { play } from './transactions/scene.ts'

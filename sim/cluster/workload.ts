@@ -1,4 +1,4 @@
-import type { SimProcess, World } from '../index.ts'
+import type { SimProcess, World } from '#foundation/simulated'
 import { SimClient } from '../client.ts'
 import { Workload } from '../workload.ts'
 import type { ClusterOperation } from './operation.ts'

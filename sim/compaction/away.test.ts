@@ -4,22 +4,22 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { present } from '../../src/base/index.ts'
-import { keyed } from '../../src/log/compaction/cleaned-log.fixture.ts'
+import { present } from '#foundation/base'
+import { World } from '#foundation/simulated'
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { readRecords } from '../../src/records/index.ts'
+} from '#kafka/protocol'
+import { readRecords } from '#kafka/records'
+import { keyed } from '../../src/storage/log/compaction/cleaned-log.fixture.ts'
 import { Cluster } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/cluster.ts'
 import { drawCluster, LOG_DIR } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
 import { batchesIn } from '../cluster/replicas.ts'
 import { clientOf } from '../cluster/workload.ts'
-import { World } from '../index.ts'
 
 const CONFIGS = {
   'cleanup.policy': 'compact',

@@ -6,7 +6,6 @@
  * - Every transaction that has a batch has its marker, unless it is still open.
  * - A new follower would learn each leader epoch's start and each producer's last sequence number.
  */
-import type { PartitionLog, ReadCache } from '../../src/log/index.ts'
 import {
   ABORT,
   isControl,
@@ -14,8 +13,9 @@ import {
   readControlRecord,
   readRecords,
   wholeBatches,
-} from '../../src/records/index.ts'
-import type { BatchHeader, RecordView } from '../../src/records/index.ts'
+} from '#kafka/records'
+import type { BatchHeader, RecordView } from '#kafka/records'
+import type { PartitionLog, ReadCache } from '#storage/log'
 import { Violation } from '../violation.ts'
 
 interface Batch {

@@ -8,9 +8,9 @@
  *
  * What must hold is in history.ts.
  */
-import { LOG_CONFIG_DEFAULTS } from '../../src/log/index.ts'
-import type { CleanerSettings, LogConfig } from '../../src/log/index.ts'
-import { World } from '../index.ts'
+import { World } from '#foundation/simulated'
+import { LOG_CONFIG_DEFAULTS } from '#storage/log'
+import type { CleanerSettings, LogConfig } from '#storage/log'
 import type { ProfileBounds } from '../seeds.ts'
 
 export interface CompactionProfile {

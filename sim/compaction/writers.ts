@@ -1,6 +1,6 @@
-import type { Prng } from '../../src/base/index.ts'
-import { buildBatch, buildEndTransactionMarker } from '../../src/records/index.ts'
-import type { BatchOptions } from '../../src/records/index.ts'
+import type { Prng } from '#foundation/base'
+import { buildBatch, buildEndTransactionMarker } from '#kafka/records'
+import type { BatchOptions } from '#kafka/records'
 
 const CODECS = ['uncompressed', 'uncompressed', 'uncompressed', 'gzip', 'lz4'] as const
 

@@ -1,5 +1,5 @@
-import type { Prng } from '../../src/base/index.ts'
-import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
+import type { Prng } from '#foundation/base'
+import type { DiskEffect, DiskOperation, Machine, SimProcess } from '#foundation/simulated'
 import type { FaultKind } from './profile.ts'
 
 const WRITING: readonly DiskOperation[] = ['write', 'writeFile', 'truncate', 'rename']

@@ -1,7 +1,7 @@
 /** A closed log loses its `*.log` files, as by a careless cleanup. It must not give out their offsets again. */
-import type { Prng } from '../../src/base/index.ts'
-import { LogError, openLog } from '../../src/embedded/index.ts'
-import type { SimProcess } from '../index.ts'
+import type { Prng } from '#foundation/base'
+import type { SimProcess } from '#foundation/simulated'
+import { LogError, openLog } from '#libraries/embedded-log'
 import { fail } from './shadow.ts'
 import { PATH } from './trouble.ts'
 

@@ -12,11 +12,11 @@
  * Its results outlast upgrades and rollbacks (`../releases.ts`). A read-only instance writes
  * nothing and has every acknowledged change. A spoiled state and a full disk have a way back.
  */
-import type { Prng } from '../../src/base/index.ts'
-import type { Codec } from '../../src/records/index.ts'
+import type { Prng } from '#foundation/base'
+import { World } from '#foundation/simulated'
+import type { VolumeOptions } from '#foundation/simulated'
+import type { Codec } from '#kafka/records'
 import { drawFileSystem } from '../file-system.ts'
-import { World } from '../index.ts'
-import type { VolumeOptions } from '../index.ts'
 import { drawMachinePlan } from '../machine-plan.ts'
 import type { MachinePlan } from '../machine-plan.ts'
 import type { ProfileBounds } from '../seeds.ts'

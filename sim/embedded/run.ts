@@ -2,12 +2,12 @@
  * Runs one seed of the embedded profile. It restarts the program after each crash until the work is
  * done.
  */
-import type { Prng } from '../../src/base/index.ts'
-import { snapshotOffsetOf } from '../../src/embedded/directory/index.ts'
+import type { Prng } from '#foundation/base'
+import { Trace, World } from '#foundation/simulated'
+import type { Machine, SimProcess } from '#foundation/simulated'
+import { snapshotOffsetOf } from '#libraries/embedded-log/directory'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { FullDisk } from '../full-disk.ts'
-import { Trace, World } from '../index.ts'
-import type { Machine, SimProcess } from '../index.ts'
 import { Releases } from '../releases.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'

@@ -1,7 +1,7 @@
 /** What both programs of the embedded profile share. */
-import { LogError } from '../../src/embedded/index.ts'
-import type { LogErrorCode } from '../../src/embedded/index.ts'
-import type { SimProcess } from '../index.ts'
+import type { SimProcess } from '#foundation/simulated'
+import { LogError } from '#libraries/embedded-log'
+import type { LogErrorCode } from '#libraries/embedded-log'
 import type { EmbeddedProfile } from './profile.ts'
 
 export const PATH = '/data/log'

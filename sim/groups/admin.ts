@@ -1,6 +1,6 @@
 /** The administrator: sets topics and groups up, adds partitions, and moves leaders and coordinators. */
-import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../src/metadata/index.ts'
-import * as kafka from '../../src/protocol/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '#kafka/metadata'
+import * as kafka from '#kafka/protocol'
 import { createTopic, expectOneOf } from '../cluster/transactions/requests.ts'
 import { DEAD_LETTERS, JOBS, ORDERS, SHARE_GROUP, WORDS } from './scene.ts'
 import type { Caller } from './scene.ts'

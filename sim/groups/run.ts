@@ -1,14 +1,9 @@
 /** Runs one seed of the groups profile: members work during faults, then all groups must come to rest. */
-import {
-  GROUP_VERSION,
-  SHARE_VERSION,
-  STREAMS_VERSION,
-  TRANSACTION_VERSION,
-} from '../../src/metadata/index.ts'
+import type { Trace } from '#foundation/simulated'
+import { GROUP_VERSION, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION } from '#kafka/metadata'
 import { featureRecords } from '../cluster/cluster.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { groupShard } from '../cluster/transactions/router.ts'
-import type { Trace } from '../index.ts'
 import { administer, setUp } from './admin.ts'
 import { ConsumerWorkload } from './consumer/workload.ts'
 import { LostTailWorkload } from './lost-tail/workload.ts'

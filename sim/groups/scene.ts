@@ -1,8 +1,8 @@
 /** What all clients of a run of the groups profile share. */
-import type { Prng, TopicPartition, Uuid } from '../../src/base/index.ts'
-import { timingOf } from '../../src/liveness/index.ts'
-import type { SendOptions } from '../../src/rpc/index.ts'
-import type { Message } from '../../src/wire/index.ts'
+import type { Prng, TopicPartition, Uuid } from '#foundation/base'
+import type { Message } from '#kafka/codec'
+import type { SendOptions } from '#kafka/rpc'
+import { timingOf } from '#broker/liveness'
 import type { Reply, SimClient } from '../client.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { Router } from '../cluster/transactions/router.ts'

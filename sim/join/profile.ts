@@ -1,5 +1,5 @@
 /** What a seed decides in the join profile. `accidents.ts` has the faults, and draws their details. */
-import { World } from '../index.ts'
+import { World } from '#foundation/simulated'
 import { drawReplicated } from '../replicated/profile.ts'
 import type { ReplicatedProfile } from '../replicated/profile.ts'
 import type { ProfileBounds } from '../seeds.ts'

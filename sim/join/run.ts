@@ -1,9 +1,9 @@
 /** Runs one seed of the join profile: a single node grows to three, and has accidents while programs work. */
-import { Growth } from '../../src/cli/grow/grow-driver.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { METADATA_LOG_DIRECTORY } from '../../src/quorum/index.ts'
+import type { Trace } from '#foundation/simulated'
+import { METADATA_LOG_DIRECTORY } from '#broker/quorum'
+import { ClusterClient } from '#client'
+import { Growth } from '../../src/app/cli/grow/grow-driver.ts'
 import { KAFKA_PORT, LOG_DIR } from '../cluster/profile.ts'
-import type { Trace } from '../index.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'

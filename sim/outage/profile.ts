@@ -9,9 +9,9 @@
  * nothing that its last leader still has on disk. Offsets, values and sequence numbers are right,
  * and all replicas have the same bytes.
  */
+import { World } from '#foundation/simulated'
 import { drawCluster } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 export function drawOutage(seed: number, bounds: ProfileBounds = {}): ClusterProfile {

@@ -2,6 +2,7 @@
  * Runs one seed of the outage profile. After each power cut the clients wait until the cluster has
  * recovered.
  */
+import { Trace } from '#foundation/simulated'
 import { whatIsMissing, whoIsApart } from '../cluster/convergence.ts'
 import { createTopic, initProducerId, metadata } from '../cluster/operations/admin.ts'
 import { consume } from '../cluster/operations/consume.ts'
@@ -12,7 +13,6 @@ import { Scenario } from '../cluster/scenario.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { ClusterShadow, TOPICS } from '../cluster/shadow.ts'
 import { clientOf, workloadOf } from '../cluster/workload.ts'
-import { Trace } from '../index.ts'
 import type { Outcome } from '../seeds.ts'
 import type { Workload } from '../workload.ts'
 

@@ -8,7 +8,7 @@
  * Only what exceeds an allowance counts, because a node serves small requests without a budget.
  * Decoded requests, buffers that wait in a pool, and what a follower has fetched are not counted.
  */
-import type { Connection, DiskFile, Io } from '../../src/io/index.ts'
+import type { Connection, DiskFile, Io } from '#foundation/io'
 import { KIB } from './profile.ts'
 
 /** For the requests of one connection: one read of the socket. */

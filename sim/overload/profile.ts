@@ -5,10 +5,10 @@
  * Times are those of a real cluster. Bytes are scaled down by about 256, so that a seed is cheap: the
  * memory budget, the records, the TCP window, and the speed of nodes and links.
  */
+import { World } from '#foundation/simulated'
+import type { SimNetworkOptions, WorkCosts } from '#foundation/simulated'
 import { calmCluster, withDefaultTimeouts } from '../cluster/profile.ts'
 import type { ClusterPlan } from '../cluster/profile.ts'
-import { World } from '../index.ts'
-import type { SimNetworkOptions, WorkCosts } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 export const KIB = 1024

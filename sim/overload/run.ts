@@ -3,14 +3,14 @@
  * Then work takes time, the loads begin, and a small client works beside them. When the loads end,
  * every client must get its answers, and the logs must hold what was acknowledged.
  */
-import { sleep } from '../../src/io/index.ts'
+import { sleep } from '#foundation/io'
+import type { Trace } from '#foundation/simulated'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import { checkReplicas } from '../cluster/replicas.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { checkNobodyIsRemoved } from '../cluster/slow.ts'
 import { Router } from '../cluster/transactions/router.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { Trace } from '../index.ts'
 import { outcomeOf, runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'

@@ -1,5 +1,5 @@
 /** The one topic of the profile, and a model of what has been acknowledged in it. */
-import { CreateTopicsRequest, CreateTopicsResponse, errorCodes } from '../../src/protocol/index.ts'
+import { CreateTopicsRequest, CreateTopicsResponse, errorCodes } from '#kafka/protocol'
 import { expectOneOf } from '../cluster/transactions/requests.ts'
 import type { Router } from '../cluster/transactions/router.ts'
 import type { ScannedBatch } from '../storage/partition-shadow.ts'

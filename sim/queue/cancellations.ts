@@ -1,5 +1,5 @@
 /** Every call of `cancel`, and what its answer says about the jobs with that id. */
-import type { World } from '../index.ts'
+import type { World } from '#foundation/simulated'
 import type { Emptyings } from './emptyings.ts'
 
 /** The times of its `add`, as in the ledger. */

@@ -1,5 +1,5 @@
 /** Power cuts of all nodes, aimed at the steps by which a queue copies a job and gives up its original. */
-import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../src/metadata/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '#kafka/metadata'
 import { Power } from '../cluster/cuts/power.ts'
 import { LAYOUT } from './scene.ts'
 import type { Scene } from './scene.ts'

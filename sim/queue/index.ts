@@ -1,4 +1,4 @@
-import { loadReplicatedLog } from '../../src/queue/index.ts'
+import { loadReplicatedLog } from '#libraries/queue'
 import type { Simulation } from '../seeds.ts'
 import { describeQueue, drawQueue } from './profile.ts'
 import type { QueueProfile } from './profile.ts'

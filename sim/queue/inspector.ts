@@ -1,11 +1,11 @@
 /** Looks at the queue's topics and groups from outside. Its calls throw the client's errors. */
-import { partitionName } from '../../src/base/index.ts'
-import { groupOffsets } from '../../src/client/admin/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
-import type { LogEnds } from '../../src/client/offsets/index.ts'
-import { readDeadLetters } from '../../src/queue/index.ts'
-import type { StoredDeadLetter } from '../../src/queue/index.ts'
+import { partitionName } from '#foundation/base'
+import type { ClusterClient } from '#client'
+import { groupOffsets } from '#client/admin'
+import { listStartAndEndOffsets, partitionsOf } from '#client/offsets'
+import type { LogEnds } from '#client/offsets'
+import { readDeadLetters } from '#libraries/queue'
+import type { StoredDeadLetter } from '#libraries/queue'
 import { LAYOUT } from './scene.ts'
 
 /** By {@link partitionName}. */

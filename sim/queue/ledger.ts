@@ -1,6 +1,6 @@
 /** The shadow of the queue profile: every job, what its handlers have seen, and what must hold. */
-import type { Prng } from '../../src/base/index.ts'
-import type { Job, JobCounts, JobStatus, StoredDeadLetter } from '../../src/queue/index.ts'
+import type { Prng } from '#foundation/base'
+import type { Job, JobCounts, JobStatus, StoredDeadLetter } from '#libraries/queue'
 import { Violation } from '../violation.ts'
 import { Cancellations } from './cancellations.ts'
 import { DueTimes } from './due-times.ts'

@@ -2,11 +2,11 @@
  * A new queue in which one job runs all the time, so that later ones finish ahead of it. Their records
  * stay, and its workers have told nobody of their starts. `cancel` and `counts` must see through that.
  */
-import { checkError } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { sleep } from '../../src/io/index.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
-import { JobQueue, QueueError } from '../../src/queue/index.ts'
+import { sleep } from '#foundation/io'
+import { errorCodes } from '#kafka/protocol'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
+import { JobQueue, QueueError } from '#libraries/queue'
 import { Violation } from '../violation.ts'
 import type { Scene } from './scene.ts'
 

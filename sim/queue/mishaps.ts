@@ -1,7 +1,7 @@
 /** The faults that strike a program, or a node because the queue depends on it. */
-import type { Prng } from '../../src/base/index.ts'
-import { findLeaders, isRetriable } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
+import type { Prng } from '#foundation/base'
+import { findLeaders, isRetriable } from '#client'
+import type { ClusterClient } from '#client'
 import type { MishapKind } from './profile.ts'
 import type { Program } from './program.ts'
 import { LAYOUT } from './scene.ts'

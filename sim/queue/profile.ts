@@ -7,13 +7,13 @@
  *
  * Checks. `ledger.ts` and `due-times.ts` have those of the jobs, and `program.ts` those of one process.
  */
-import type { Prng } from '../../src/base/index.ts'
-import type { Timing } from '../../src/queue/index.ts'
+import type { Prng } from '#foundation/base'
+import { World } from '#foundation/simulated'
+import type { Timing } from '#libraries/queue'
 import { STORE_URL } from '../backup/profile.ts'
 import { withDefaultSettings } from '../cluster/cuts/plan.ts'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 /** Jobs are added, and faults strike, for `operations` times this long. */

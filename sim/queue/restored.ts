@@ -3,14 +3,14 @@
  * one would that cannot know which of its jobs the point has. In a third of the runs the jobs are
  * deleted first, as if the point were inexact.
  */
-import { ArchiveReader } from '../../src/archive/index.ts'
-import { restoreNode } from '../../src/backup/restore/index.ts'
-import { present } from '../../src/base/index.ts'
-import { deleteRecords } from '../../src/client/admin/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { partitionsOf } from '../../src/client/offsets/index.ts'
-import { readRestoreNode } from '../../src/node/index.ts'
-import { JobQueue } from '../../src/queue/index.ts'
+import { present } from '#foundation/base'
+import { ArchiveReader } from '#storage/archive'
+import type { ClusterClient } from '#client'
+import { deleteRecords } from '#client/admin'
+import { partitionsOf } from '#client/offsets'
+import { JobQueue } from '#libraries/queue'
+import { restoreNode } from '#operations/backup/restore'
+import { readRestoreNode } from '#app/node'
 import { plansOn } from '../backup/scene.ts'
 import { Cluster, CLUSTER_ID } from '../cluster/cluster.ts'
 import { calmCluster } from '../cluster/profile.ts'

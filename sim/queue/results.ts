@@ -2,10 +2,10 @@
  * A second queue, in which a few ids are used again and again. A handler returns its job's number, so
  * the answer of `result` tells whose it is. The ledger's ids would not do: they stay taken for a day.
  */
-import type { Prng } from '../../src/base/index.ts'
-import { sleep } from '../../src/io/index.ts'
-import { FinalError, JobQueue, layoutOf, QueueError } from '../../src/queue/index.ts'
-import type { Machine, SimProcess } from '../index.ts'
+import type { Prng } from '#foundation/base'
+import { sleep } from '#foundation/io'
+import type { Machine, SimProcess } from '#foundation/simulated'
+import { FinalError, JobQueue, layoutOf, QueueError } from '#libraries/queue'
 import { Violation } from '../violation.ts'
 import { hasFaults, mayJumpNodeClocks } from './profile.ts'
 import type { Scene } from './scene.ts'

@@ -1,20 +1,15 @@
 /** Runs one seed of the queue profile: programs add and work during faults, then the queue must drain. */
-import { createTopic } from '../../src/client/admin/index.ts'
-import { KafkaError, isRetriable } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { Producer } from '../../src/client/producer/index.ts'
-import { LogError } from '../../src/log/index.ts'
-import {
-  GROUP_VERSION,
-  OFFSETS_TOPIC,
-  SHARE_STATE_TOPIC,
-  SHARE_VERSION,
-} from '../../src/metadata/index.ts'
-import { ReplicatedLog } from '../../src/replicated/index.ts'
+import type { Trace } from '#foundation/simulated'
+import { GROUP_VERSION, OFFSETS_TOPIC, SHARE_STATE_TOPIC, SHARE_VERSION } from '#kafka/metadata'
+import { LogError } from '#storage/log'
+import { KafkaError, isRetriable } from '#client'
+import type { ClusterClient } from '#client'
+import { createTopic } from '#client/admin'
+import { Producer } from '#client/producer'
+import { ReplicatedLog } from '#libraries/replicated-log'
 import { featureRecords } from '../cluster/cluster.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { Backup } from './backup.ts'
 import { cutAtSteps } from './cuts.ts'

@@ -3,8 +3,8 @@
  * kills the workers again and again. Each delivery that they take brings a job nearer to the
  * broker's limit.
  */
-import { alterConfigs } from '../../src/client/admin/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
+import type { ClusterClient } from '#client'
+import { alterConfigs } from '#client/admin'
 import type { Ledger } from './ledger.ts'
 import type { Program } from './program.ts'
 import { LAYOUT } from './scene.ts'

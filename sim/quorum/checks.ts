@@ -1,5 +1,5 @@
 /** Raft's safety properties, which must hold after every step. */
-import type { QuorumState, VoteRequestCore } from '../../src/quorum/core/state.ts'
+import type { QuorumState, VoteRequestCore } from '../../src/broker/quorum/core/state.ts'
 import { Violation } from '../violation.ts'
 import type { Entry, Node } from './node.ts'
 

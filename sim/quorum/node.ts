@@ -1,21 +1,26 @@
 /** One node of the quorum profile: the real state machine, with a plain object as its disk. */
-import { assert } from '../../src/base/index.ts'
-import { afterSnapshot, emptyLog, startingAt, withBatch } from '../../src/quorum/core/log-shape.ts'
-import type { LogShape } from '../../src/quorum/core/log-shape.ts'
-import { checkState } from '../../src/quorum/invariants.ts'
-import { noControlState } from '../../src/quorum/storage/metadata-batch.ts'
-import type { ControlState } from '../../src/quorum/storage/metadata-batch.ts'
-import { initialState, nextTickMs, step } from '../../src/quorum/core/quorum.ts'
-import type { Election } from '../../src/quorum/storage/quorum-state.ts'
-import type { SnapshotId } from '../../src/quorum/snapshots/snapshot-file.ts'
+import { assert } from '#foundation/base'
+import {
+  afterSnapshot,
+  emptyLog,
+  startingAt,
+  withBatch,
+} from '../../src/broker/quorum/core/log-shape.ts'
+import type { LogShape } from '../../src/broker/quorum/core/log-shape.ts'
+import { initialState, nextTickMs, step } from '../../src/broker/quorum/core/quorum.ts'
 import type {
   ControlStateAt,
   QuorumEffect,
   QuorumEvent,
   QuorumState,
   QuorumTimings,
-} from '../../src/quorum/core/state.ts'
-import type { VoterSet } from '../../src/quorum/core/voters.ts'
+} from '../../src/broker/quorum/core/state.ts'
+import type { VoterSet } from '../../src/broker/quorum/core/voters.ts'
+import { checkState } from '../../src/broker/quorum/invariants.ts'
+import type { SnapshotId } from '../../src/broker/quorum/snapshots/snapshot-file.ts'
+import { noControlState } from '../../src/broker/quorum/storage/metadata-batch.ts'
+import type { ControlState } from '../../src/broker/quorum/storage/metadata-batch.ts'
+import type { Election } from '../../src/broker/quorum/storage/quorum-state.ts'
 
 /** A record. Its name is unique. */
 export interface Entry {

@@ -1,7 +1,7 @@
 /** What a seed decides in the quorum profile. */
-import { Prng, randomUuid } from '../../src/base/index.ts'
-import type { QuorumTimings } from '../../src/quorum/core/state.ts'
-import type { Voter } from '../../src/quorum/core/voters.ts'
+import { Prng, randomUuid } from '#foundation/base'
+import type { QuorumTimings } from '../../src/broker/quorum/core/state.ts'
+import type { Voter } from '../../src/broker/quorum/core/voters.ts'
 import type { ProfileBounds } from '../seeds.ts'
 import type { NodeSetup } from './node.ts'
 

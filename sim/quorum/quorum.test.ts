@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Trace } from '../index.ts'
+import { Trace } from '#foundation/simulated'
 import { drawQuorum } from './profile.ts'
 import { runQuorum } from './run.ts'
 

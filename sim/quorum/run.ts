@@ -1,6 +1,6 @@
 /** Runs one seed of the quorum profile: faults first, then the quorum must recover. */
-import { replicaName } from '../../src/quorum/core/transitions.ts'
-import { Trace } from '../index.ts'
+import { Trace } from '#foundation/simulated'
+import { replicaName } from '../../src/broker/quorum/core/transitions.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { emptyDisk } from './node.ts'

@@ -3,9 +3,9 @@
  * delayed, duplicated and reordered. A node can crash between two effects of a step, and loses what
  * it has not synced. Nothing is encoded or awaited, so thousands of seeds run in a minute.
  */
-import { MinHeap, Prng } from '../../src/base/index.ts'
-import { replicaName } from '../../src/quorum/core/transitions.ts'
-import { lastEpochOf } from '../../src/quorum/core/log-shape.ts'
+import { MinHeap, Prng } from '#foundation/base'
+import type { Trace } from '#foundation/simulated'
+import { lastEpochOf } from '../../src/broker/quorum/core/log-shape.ts'
 import type {
   Address,
   LeaderAndEpoch,
@@ -15,9 +15,9 @@ import type {
   QuorumEvent,
   QuorumState,
   Reply,
-} from '../../src/quorum/core/state.ts'
-import { upgradedVoters } from '../../src/quorum/core/version-upgrade.ts'
-import type { Trace } from '../../src/world/index.ts'
+} from '../../src/broker/quorum/core/state.ts'
+import { replicaName } from '../../src/broker/quorum/core/transitions.ts'
+import { upgradedVoters } from '../../src/broker/quorum/core/version-upgrade.ts'
 import { Violation } from '../violation.ts'
 import { Checks } from './checks.ts'
 import { Node } from './node.ts'

@@ -1,15 +1,15 @@
 /** Carries HTTP requests to the nodes' registries. Every client reaches every node that runs. */
-import type { Prng } from '../../src/base/index.ts'
-import type { Io, PlainHandler } from '../../src/io/index.ts'
-import { plainRequest } from '../../src/io/plain-http.fixture.ts'
+import type { Prng } from '#foundation/base'
+import type { Io, PlainHandler } from '#foundation/io'
+import type { SimProcess, World } from '#foundation/simulated'
+import { plainRequest } from '../../src/foundation/io/plain-http.fixture.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { SimProcess, World } from '../index.ts'
 import { Violation } from '../violation.ts'
 
 // A node imports these at its first request. Once they are loaded, that takes no real time.
-await import('../../src/formats/avro/index.ts')
-await import('../../src/registry/index.ts')
-await import('../../src/registry/inspection/inspector.ts')
+await import('#kafka/schemas/avro')
+await import('#broker/registry')
+await import('../../src/broker/registry/inspection/inspector.ts')
 
 /** The node is stopping, or has had no leader in time. */
 const GAVE_UP = new Set([50_002, 50_004])

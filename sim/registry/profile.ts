@@ -7,9 +7,9 @@
  *
  * Checks. `history.ts` has those of a subject, `ids.ts` those of the ids, and `run.ts` those of progress.
  */
+import { World } from '#foundation/simulated'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 /** `delete.retention.ms` */

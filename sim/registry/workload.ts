@@ -1,7 +1,7 @@
 /** Clients that send random requests to random nodes. Some race on all nodes at the same moment. */
-import type { Prng } from '../../src/base/index.ts'
-import { sleep } from '../../src/io/index.ts'
-import type { Clock } from '../../src/io/index.ts'
+import type { Prng } from '#foundation/base'
+import { sleep } from '#foundation/io'
+import type { Clock } from '#foundation/io'
 import type { RegistryClient } from './client.ts'
 import { isChange, LEVELS } from './model.ts'
 import type { Request, Shape } from './model.ts'

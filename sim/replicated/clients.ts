@@ -1,10 +1,10 @@
 /** The clients of the programs. */
-import { ClusterClient } from '../../src/client/index.ts'
-import type { Address } from '../../src/client/index.ts'
-import { AppendAtEndRequest } from '../../src/protocol/extensions/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+import type { SimProcess } from '#foundation/simulated'
+import { AppendAtEndRequest } from '#kafka/protocol/extensions'
+import { NodeConnection } from '#kafka/rpc'
+import { ClusterClient } from '#client'
+import type { Address } from '#client'
 import { KAFKA_PORT } from '../cluster/profile.ts'
-import type { SimProcess } from '../index.ts'
 import type { ReplicatedProfile } from './profile.ts'
 
 /** That of `openStateMachine`. */

@@ -2,7 +2,7 @@
  * Checks that the calls of all programs are linearizable. The state is the list of all changes, and
  * `apply` tells each one's place. So the order is known, and needs no search.
  */
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import type { Result, State } from '../releases.ts'
 import { Violation } from '../violation.ts'
 

@@ -1,8 +1,8 @@
 /** The faults that strike a program. */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
+import type { Machine, World } from '#foundation/simulated'
 import type { Cluster } from '../cluster/cluster.ts'
 import { partitionOf } from '../cluster/leader-faults.ts'
-import type { Machine, World } from '../index.ts'
 import { LOG_NAME } from './program.ts'
 import type { Program } from './program.ts'
 

@@ -7,9 +7,9 @@
  *
  * Checks. `history.ts` has those of the changes, and `program.ts` those of the errors.
  */
+import { World } from '#foundation/simulated'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import { drawMachinePlan } from '../machine-plan.ts'
 import type { MachinePlan } from '../machine-plan.ts'
 import type { ProfileBounds } from '../seeds.ts'

@@ -1,9 +1,9 @@
 /** Runs one seed of the replicated profile: programs work during faults, and a last copy checks the log. */
+import type { Trace } from '#foundation/simulated'
 import { partitionOf, strikeLeader } from '../cluster/leader-faults.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { Trace } from '../index.ts'
 import { Releases } from '../releases.ts'
 import { fillNodes } from './full-nodes.ts'
 import { History } from './history.ts'

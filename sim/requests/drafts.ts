@@ -1,6 +1,6 @@
 /** Makes a message from its schema, so that a new API, version or field is fuzzed at once. */
-import { fieldOf } from '../../src/wire/index.ts'
-import type { Message, Shape, Type } from '../../src/wire/index.ts'
+import { fieldOf } from '#kafka/codec'
+import type { Message, Shape, Type } from '#kafka/codec'
 
 export type AnyMessage = Message<unknown, unknown>
 

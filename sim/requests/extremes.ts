@@ -9,10 +9,10 @@ import {
   unreachable,
   uuidFromBytes,
   ZERO_UUID,
-} from '../../src/base/index.ts'
-import type { Prng, Uuid } from '../../src/base/index.ts'
-import { STRING_BYTES_MAX } from '../../src/wire/index.ts'
-import type { Type } from '../../src/wire/index.ts'
+} from '#foundation/base'
+import type { Prng, Uuid } from '#foundation/base'
+import { STRING_BYTES_MAX } from '#kafka/codec'
+import type { Type } from '#kafka/codec'
 import { mutateBatch } from '../../test/fuzz/batches.ts'
 import type { Slot } from './drafts.ts'
 

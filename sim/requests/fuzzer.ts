@@ -1,20 +1,15 @@
 /** A client that plays one persona after another. Between the calls of its routine it makes any other. */
-import type { Prng } from '../../src/base/index.ts'
-import { shareKeyOf } from '../../src/coordinator-records/share-state/index.ts'
+import type { Prng } from '#foundation/base'
+import type { SimProcess } from '#foundation/simulated'
+import { shareKeyOf } from '#kafka/coordinator-records/share-state'
 import {
   coordinatorPartition,
   OFFSETS_TOPIC,
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
-} from '../../src/metadata/index.ts'
-import {
-  decodeResponse,
-  encodeRequest,
-  openResponse,
-  writeConsumerProtocol,
-} from '../../src/protocol/index.ts'
+} from '#kafka/metadata'
+import { decodeResponse, encodeRequest, openResponse, writeConsumerProtocol } from '#kafka/protocol'
 import { CONTROLLER_PORT, KAFKA_PORT } from '../cluster/profile.ts'
-import type { SimProcess } from '../index.ts'
 import { Draft } from './drafts.ts'
 import type { AnyMessage, Slot } from './drafts.ts'
 import { makeExtreme, withBadBytes } from './extremes.ts'

@@ -1,7 +1,7 @@
 /** A connection that sends frames as they are. `NodeConnection` would write only UTF-8. */
-import { NetworkError, within } from '../../src/io/index.ts'
-import type { Connection, Io } from '../../src/io/index.ts'
-import { FrameReader } from '../../src/rpc/index.ts'
+import { NetworkError, within } from '#foundation/io'
+import type { Connection, Io } from '#foundation/io'
+import { FrameReader } from '#kafka/rpc'
 
 const CONNECT_MS = 1_000
 const RESPONSE_BYTES_MAX = 2 ** 28

@@ -4,11 +4,11 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { present, uuidFromBytes } from '../../src/base/index.ts'
-import { OFFSETS_TOPIC, supportedFeatures, TRANSACTIONS_TOPIC } from '../../src/metadata/index.ts'
-import * as kafka from '../../src/protocol/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
-import { Trace } from '../../src/world/index.ts'
+import { present, uuidFromBytes } from '#foundation/base'
+import { Trace } from '#foundation/simulated'
+import { OFFSETS_TOPIC, supportedFeatures, TRANSACTIONS_TOPIC } from '#kafka/metadata'
+import * as kafka from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
 import { CLUSTER_ID, featureRecords } from '../cluster/cluster.ts'
 import { calmCluster, CONTROLLER_PORT, KAFKA_PORT } from '../cluster/profile.ts'
 import { runToEnd } from '../seeds.ts'

@@ -1,5 +1,6 @@
 /** The well-behaved clients: they prepare the cluster, take back its settings, and must be served. */
-import type { TopicPartition } from '../../src/base/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import type { Message } from '#kafka/codec'
 import {
   configResourceTypes,
   coordinatorPartition,
@@ -7,11 +8,10 @@ import {
   emptyImage,
   OFFSETS_TOPIC,
   TRANSACTIONS_TOPIC,
-} from '../../src/metadata/index.ts'
-import type { ConfigResource } from '../../src/metadata/index.ts'
-import * as kafka from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { Message } from '../../src/wire/index.ts'
+} from '#kafka/metadata'
+import type { ConfigResource } from '#kafka/metadata'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { createTopic, expectOneOf, readCommitted } from '../cluster/transactions/requests.ts'
 import { Router } from '../cluster/transactions/router.ts'
 import { clientOf } from '../cluster/workload.ts'

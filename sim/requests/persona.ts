@@ -1,6 +1,6 @@
 /** Who a client claims to be, and what it has learnt from its answers. */
-import type { Prng, Uuid } from '../../src/base/index.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
+import type { Prng, Uuid } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { ODD_NAMES, OUTGROWING } from './extremes.ts'
 import { SHARE_GROUP, TOPICS } from './scene.ts'
 

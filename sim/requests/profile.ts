@@ -6,10 +6,10 @@
  *
  * Checks. `watch.ts` has what no node may do, and `operator.ts` what must work afterwards.
  */
-import { GROUP_VERSION, SHARE_VERSION, TRANSACTION_VERSION } from '../../src/metadata/index.ts'
+import { World } from '#foundation/simulated'
+import { GROUP_VERSION, SHARE_VERSION, TRANSACTION_VERSION } from '#kafka/metadata'
 import { calmCluster, LOG_DIR, withDefaultTimeouts } from '../cluster/profile.ts'
 import type { ClusterPlan } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 export const LOG_DIRS = [LOG_DIR, '/more']

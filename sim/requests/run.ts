@@ -1,7 +1,7 @@
 /** Runs one seed of the requests profile: rounds of requests, and the faults that bring out what they have left. */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
+import type { Trace } from '#foundation/simulated'
 import { featureRecords } from '../cluster/cluster.ts'
-import type { Trace } from '../index.ts'
 import { Poller } from '../poller.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'

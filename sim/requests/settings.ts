@@ -1,6 +1,6 @@
 /** Settings for topics, groups and brokers. Most values pass the check of their key, but only just. */
-import { INT32_MAX } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
+import { INT32_MAX } from '#foundation/base'
+import type { Prng } from '#foundation/base'
 import {
   brokerConfig,
   brokerConfigNames,
@@ -10,8 +10,8 @@ import {
   parseConfig,
   topicConfig,
   topicConfigNames,
-} from '../../src/metadata/index.ts'
-import type { ConfigDefinition } from '../../src/metadata/index.ts'
+} from '#kafka/metadata'
+import type { ConfigDefinition } from '#kafka/metadata'
 import { ODD_NAMES } from './extremes.ts'
 
 const { TOPIC, GROUP } = configResourceTypes

@@ -3,15 +3,15 @@
  * exists, so that a request gets past the first checks, and its few extreme values reach the code
  * behind them.
  */
-import { METADATA_TOPIC_ID, uuidFromBytes, ZERO_UUID } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
-import { configResourceTypes, supportedFeatures } from '../../src/metadata/index.ts'
+import { METADATA_TOPIC_ID, uuidFromBytes, ZERO_UUID } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { configResourceTypes, supportedFeatures } from '#kafka/metadata'
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
   encodePrincipal,
-} from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { CLUSTER_ID } from '../cluster/cluster.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import type { AnyMessage } from './drafts.ts'

@@ -1,5 +1,5 @@
 /** What no request may make a node do. `Cluster` itself reports failed assertions. */
-import type { Telemetry } from '../../src/io/index.ts'
+import type { Telemetry } from '#foundation/io'
 import type { ClusterNode } from '../cluster/cluster.ts'
 import { Violation } from '../violation.ts'
 

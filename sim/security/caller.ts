@@ -1,9 +1,9 @@
 /** A user's connections to the nodes. It checks that logins are justified and that sessions end. */
-import { NetworkError } from '../../src/io/index.ts'
-import { NodeConnection, RpcError } from '../../src/rpc/index.ts'
-import type { ClientSasl } from '../../src/rpc/index.ts'
+import { NetworkError } from '#foundation/io'
+import type { SimProcess } from '#foundation/simulated'
+import { NodeConnection, RpcError } from '#kafka/rpc'
+import type { ClientSasl } from '#kafka/rpc'
 import { KAFKA_PORT } from '../cluster/profile.ts'
-import type { SimProcess } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { saslOf } from './users.ts'
 import type { Witness } from './witness.ts'

@@ -1,7 +1,7 @@
 /** The administrator's random changes to ACLs and SCRAM users. */
-import type { Prng } from '../../src/base/index.ts'
-import * as m from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import type { Prng } from '#foundation/base'
+import * as m from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { ALLOW, DENY, GROUP, LITERAL, OPERATIONS, PREFIXED, TOPIC } from './model.ts'
 import { TOPICS, USERS } from './profile.ts'
 import { upsertionOf } from './users.ts'

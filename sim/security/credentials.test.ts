@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import * as m from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import type { Draft } from '../../src/wire/index.ts'
+import type { Draft } from '#kafka/codec'
+import * as m from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { Scene } from './scene.ts'
 import { upsertionOf } from './users.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import * as m from '../../src/protocol/index.ts'
+import * as m from '#kafka/protocol'
 import {
   conversations,
   conversationSettings,

@@ -6,9 +6,9 @@
  * nothing that the image allows, and answers no request in an expired session. After the faults,
  * the cluster accepts writes again.
  */
+import { World } from '#foundation/simulated'
 import { drawCluster } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
-import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
 import { plainEntry, scramEntry } from './users.ts'
 

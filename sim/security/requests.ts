@@ -1,7 +1,7 @@
 /** The requests of ordinary users, each with the permission that it needs. */
-import * as m from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import * as m from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
 import { GROUP, TOPIC } from './model.ts'
 import type { Action } from './model.ts'
 

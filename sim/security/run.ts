@@ -1,9 +1,9 @@
 /** One seed of the security profile: users work while an administrator changes their permissions. */
-import { CreateTopicsRequest, CreateTopicsResponse, errorName } from '../../src/protocol/index.ts'
+import type { Trace } from '#foundation/simulated'
+import { CreateTopicsRequest, CreateTopicsResponse, errorName } from '#kafka/protocol'
 import { Scenario } from '../cluster/scenario.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { Caller } from './caller.ts'
 import { changeSomething } from './changes.ts'

@@ -1,10 +1,10 @@
 /** One simulated node with a SASL listener, for scripted tests. */
-import { sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import { formatDirectories } from '../../src/quorum/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { Trace } from '#foundation/simulated'
+import type { NodeConnection } from '#kafka/rpc'
+import { formatDirectories } from '#broker/quorum'
 import { conversationSettings } from '../../test/harness/sasl/conversations.ts'
 import { RawClient } from '../../test/harness/sasl/raw-client.ts'
-import { Trace } from '../index.ts'
+import { sourceOf, TestWorld } from '../../test/harness/test-world.ts'
 import { saslOf, scramRecordOf } from './users.ts'
 
 /** `ada` and `bob` are PLAIN users with the password `canary`; `admin` is a SCRAM user. */

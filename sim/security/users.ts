@@ -1,15 +1,10 @@
 /** The credentials of simulated users. Each password follows from the user's name. */
-import { present } from '../../src/base/index.ts'
-import type { Io } from '../../src/io/index.ts'
-import { metadataRecord } from '../../src/metadata/index.ts'
-import type { MetadataRecord } from '../../src/metadata/index.ts'
-import type { ClientSasl } from '../../src/rpc/index.ts'
-import {
-  readClientSasl,
-  saltPassword,
-  scramCredential,
-  scramMechanism,
-} from '../../src/security/sasl/index.ts'
+import { present } from '#foundation/base'
+import type { Io } from '#foundation/io'
+import { metadataRecord } from '#kafka/metadata'
+import type { MetadataRecord } from '#kafka/metadata'
+import type { ClientSasl } from '#kafka/rpc'
+import { readClientSasl, saltPassword, scramCredential, scramMechanism } from '#kafka/security/sasl'
 
 const SHA_256 = present(scramMechanism('SCRAM-SHA-256'), 'SCRAM-SHA-256 is missing')
 

@@ -1,7 +1,7 @@
 /** Records when each node had which metadata image, and judges responses by these images. */
-import type { MetadataImage } from '../../src/metadata/index.ts'
+import type { World } from '#foundation/simulated'
+import type { MetadataImage } from '#kafka/metadata'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { World } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { allows } from './model.ts'
 import type { Action } from './model.ts'

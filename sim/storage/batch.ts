@@ -2,8 +2,8 @@
  * The batches that the workload writes. A record's value follows from its batch's id and its index,
  * so a reader can check it.
  */
-import { buildBatch, readRecords } from '../../src/records/index.ts'
-import type { Codec } from '../../src/records/index.ts'
+import { buildBatch, readRecords } from '#kafka/records'
+import type { Codec } from '#kafka/records'
 import { Violation } from '../violation.ts'
 
 export interface Sender {

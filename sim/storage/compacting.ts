@@ -1,4 +1,4 @@
-import { World } from '../index.ts'
+import { World } from '#foundation/simulated'
 
 /**
  * For one seed in four: node settings that make all topics compacted, and the cleaner busy. The

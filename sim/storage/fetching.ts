@@ -1,12 +1,12 @@
 /** Fetches a partition as a consumer does. */
-import { errorCodes } from '../../src/protocol/index.ts'
-import type { FetchRequest, FetchResponse } from '../../src/protocol/index.ts'
-import { readBatchHeader, verifyBatch } from '../../src/records/index.ts'
-import type { Decoded, Draft } from '../../src/wire/index.ts'
+import type { Decoded, Draft } from '#kafka/codec'
+import { errorCodes } from '#kafka/protocol'
+import type { FetchRequest, FetchResponse } from '#kafka/protocol'
+import { readBatchHeader, verifyBatch } from '#kafka/records'
+import { Violation } from '../violation.ts'
 import { recordsOf } from './batch.ts'
 import type { Target } from './incarnation.ts'
 import type { ScannedBatch } from './partition-shadow.ts'
-import { Violation } from '../violation.ts'
 
 export type FetchedPartition = Decoded<
   typeof FetchResponse

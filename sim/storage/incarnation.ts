@@ -1,4 +1,4 @@
-import type { Uuid } from '../../src/base/index.ts'
+import type { Uuid } from '#foundation/base'
 import type { CommittedOffset } from './group-shadow.ts'
 import type { PartitionShadow } from './partition-shadow.ts'
 

@@ -1,8 +1,8 @@
 /**
  * Seeds whose commits are so large that the journal learns how fast its disk is
- * (src/log/disk/fsync-size.ts), and syncs segments before its ring is half full.
+ * (src/storage/log/disk/fsync-size.ts), and syncs segments before its ring is half full.
  */
-import { World } from '../index.ts'
+import { World } from '#foundation/simulated'
 import type { Profile } from './profile.ts'
 
 /** The journal starts with a quarter of this, and syncs segments early only once it has grown. */

@@ -1,5 +1,5 @@
 /** Checks that a log dir has Apache Kafka's layout. It shares no code with the log, on purpose. */
-import type { Disk } from '../../src/io/index.ts'
+import type { Disk } from '#foundation/io'
 import { Violation } from '../violation.ts'
 
 interface Found {

@@ -1,12 +1,12 @@
 /** An operator who keeps moving replicas between the two log dirs while the clients work. */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
+import { World } from '#foundation/simulated'
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
   errorCodes,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
 import type { SimClient } from '../client.ts'
-import { World } from '../index.ts'
 import { ONLY_NODE } from '../operation.ts'
 import { Violation } from '../violation.ts'
 import type { Workload } from '../workload.ts'

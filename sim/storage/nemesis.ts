@@ -1,5 +1,5 @@
-import type { Prng } from '../../src/base/index.ts'
-import type { DiskOperation, World } from '../index.ts'
+import type { Prng } from '#foundation/base'
+import type { DiskOperation, World } from '#foundation/simulated'
 import { spoilIndexes } from '../bad-indexes.ts'
 import type { ClusterOfOne } from './cluster-of-one.ts'
 import type { FaultKind, Profile } from './profile.ts'

@@ -1,9 +1,9 @@
-import { errorCodes, errorName } from '../../src/protocol/index.ts'
+import { errorCodes, errorName } from '#kafka/protocol'
 import { definerFor } from '../operation.ts'
 import type { AnyOperation } from '../operation.ts'
+import { Violation } from '../violation.ts'
 import type { Incarnation } from './incarnation.ts'
 import type { Shadow } from './shadow.ts'
-import { Violation } from '../violation.ts'
 
 export type StorageOperation = AnyOperation<Shadow>
 

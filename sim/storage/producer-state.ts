@@ -1,4 +1,4 @@
-import { DescribeProducersRequest, DescribeProducersResponse } from '../../src/protocol/index.ts'
+import { DescribeProducersRequest, DescribeProducersResponse } from '#kafka/protocol'
 import type { SimClient } from '../client.ts'
 import { ONLY_NODE } from '../operation.ts'
 import type { Shadow } from './shadow.ts'

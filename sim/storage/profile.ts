@@ -2,21 +2,21 @@
  * What a seed decides in the storage profile: the node's settings, the workload and the faults.
  *
  * Faults. The node is killed or loses power: between events, inside a disk call, or right after a
- * response. The disk then keeps, drops or tears unsynced data (see src/world/disk). Writes and
+ * response. The disk then keeps, drops or tears unsynced data (see src/foundation/simulated/disk). Writes and
  * syncs fail, and the disk fills up or stalls. The node is paused, its wall clock jumps, and
  * connections are reset. Index files are damaged before a start, but no other stored bytes. The
  * file system may have the rules of macOS or Windows. Replicas may move between two log dirs.
  *
  * Checks. The node keeps the promise of its {@link FlushMode}, and reports no damaged journal.
  */
-import type { Prng } from '../../src/base/index.ts'
-import type { SimNetworkOptions } from '../index.ts'
-import { World } from '../index.ts'
-import type { VolumeOptions } from '../index.ts'
-import { compactionProperties } from './compacting.ts'
+import type { Prng } from '#foundation/base'
+import type { SimNetworkOptions } from '#foundation/simulated'
+import { World } from '#foundation/simulated'
+import type { VolumeOptions } from '#foundation/simulated'
 import { drawFileSystem } from '../file-system.ts'
 import { withJournal } from '../journal-size.ts'
 import type { ProfileBounds } from '../seeds.ts'
+import { compactionProperties } from './compacting.ts'
 
 /**
  * - beforeAck: no acknowledged record is ever lost.

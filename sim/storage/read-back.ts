@@ -1,4 +1,5 @@
 /** Reads everything that the node holds and compares it with the shadow. */
+import type { Message } from '#kafka/codec'
 import {
   errorCodes,
   FetchRequest,
@@ -7,9 +8,10 @@ import {
   ListOffsetsResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-} from '../../src/protocol/index.ts'
-import type { Message } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
 import type { SimClient } from '../client.ts'
+import { ONLY_NODE } from '../operation.ts'
+import { Violation } from '../violation.ts'
 import { fetchedOf, fetchOf, readFetched } from './fetching.ts'
 import type { Target } from './incarnation.ts'
 import { checkExcuse, COORDINATOR_CODES, UNKNOWN_TOPIC_CODES } from './operation.ts'
@@ -17,8 +19,6 @@ import { fetchedOffset, offsetFetchOf } from './operations/fetch-offset.ts'
 import { resolveTopic } from './operations/resolve-topic.ts'
 import type { Scan, ScannedBatch } from './partition-shadow.ts'
 import type { Shadow } from './shadow.ts'
-import { ONLY_NODE } from '../operation.ts'
-import { Violation } from '../violation.ts'
 
 const EARLIEST = -2
 const SCAN_BYTES = 1_000_000

@@ -1,9 +1,9 @@
 /**
  * Runs one seed of the storage profile: clients work during faults, and each restart is checked.
  */
+import { Trace, World } from '#foundation/simulated'
+import type { SimProcess } from '#foundation/simulated'
 import type { SimClient } from '../client.ts'
-import { Trace, World } from '../index.ts'
-import type { SimProcess } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'

@@ -1,10 +1,10 @@
-import type { Uuid } from '../../src/base/index.ts'
+import type { Uuid } from '#foundation/base'
+import { Violation } from '../violation.ts'
 import { CommittedOffset, GROUPS, MADE_UP_OFFSET } from './group-shadow.ts'
 import { IdempotentProducer } from './idempotent-producer.ts'
 import type { Incarnation } from './incarnation.ts'
 import { PartitionShadow } from './partition-shadow.ts'
 import type { FlushMode } from './profile.ts'
-import { Violation } from '../violation.ts'
 
 const PRODUCERS = 3
 

@@ -1,13 +1,13 @@
 /** The storage profile repeats itself, and each of its checkers fails a sabotaged run. */
 import { describe, expect, test } from 'vitest'
-import { errorCodes } from '../../src/protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
+import { changing } from '../changing.ts'
+import { Violation } from '../violation.ts'
 import { withLargeCommits } from './large-commits.ts'
 import { drawProfile } from './profile.ts'
 import type { FaultKind, FlushMode, Profile } from './profile.ts'
 import { runProfile } from './run.ts'
 import type { StorageRun } from './run.ts'
-import { changing } from '../changing.ts'
-import { Violation } from '../violation.ts'
 
 test(
   'a run restarts a node that refuses to show what a power cut has left',

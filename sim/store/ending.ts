@@ -1,5 +1,5 @@
 /** What must work once the faults have ended, on either log. */
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import type { Poller } from '../poller.ts'
 import { OUTBOXES } from './messages.ts'
 import { DAY_MS } from './profile.ts'

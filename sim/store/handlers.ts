@@ -2,12 +2,12 @@
  * The outboxes of one opening of a store. Its handlers are slow, throw, hang and return late, and its
  * `done` fails. They check what they get, and when.
  */
-import { present } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
-import { LogError } from '../../src/embedded/index.ts'
-import type { LogEvent, OutboxMessage, Transaction } from '../../src/embedded/index.ts'
-import { sleep } from '../../src/io/index.ts'
-import type { SimProcess } from '../index.ts'
+import { present } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { sleep } from '#foundation/io'
+import type { SimProcess } from '#foundation/simulated'
+import { LogError } from '#libraries/embedded-log'
+import type { LogEvent, OutboxMessage, Transaction } from '#libraries/embedded-log'
 import { Violation } from '../violation.ts'
 import { check, checkEqual } from './checks.ts'
 import { OUTBOXES } from './messages.ts'

@@ -5,7 +5,7 @@
  * A discard, and a deletion without `done`, run no function, so the model cannot tell where they lie in
  * the history. It lets such a message vanish at any moment. The next run goes on without it.
  */
-import type { TableReader } from '../../src/embedded/index.ts'
+import type { TableReader } from '#libraries/embedded-log'
 import { check, checkEqual } from './checks.ts'
 import type { Note, Tables } from './tables.ts'
 

@@ -3,7 +3,7 @@
  * So any view names the run whose rows it must show, and the runs form a tree. Once a program is told
  * of a run, that one and its ancestors are durable, and all durable runs must lie on one path.
  */
-import type { StoreStats, StoreView, TableReader } from '../../src/embedded/index.ts'
+import type { StoreStats, StoreView, TableReader } from '#libraries/embedded-log'
 import { check, checkEqual } from './checks.ts'
 import { checkNoneIsBack, Messages } from './messages.ts'
 import type { Message, OutboxName } from './messages.ts'

@@ -1,7 +1,7 @@
 /** What a seed decides for a store. Machines and faults are those of the profile of its log. */
+import { World } from '#foundation/simulated'
 import { drawEmbedded } from '../embedded/profile.ts'
 import type { EmbeddedProfile } from '../embedded/profile.ts'
-import { World } from '../index.ts'
 import { TIMEOUT_MS } from '../replicated/full-nodes.ts'
 import { drawReplicated, SMALL_RESERVE } from '../replicated/profile.ts'
 import type { ReplicatedProfile } from '../replicated/profile.ts'

@@ -1,5 +1,5 @@
 /** Promises of outboxes that take seconds to show. Each story begins and ends with programs at rest. */
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import type { Poller } from '../poller.ts'
 import { check } from './checks.ts'
 import { OUTBOXES } from './messages.ts'

@@ -1,5 +1,5 @@
 /** The tables and outboxes of the simulated programs. */
-import type { Outbox } from '../../src/embedded/index.ts'
+import type { Outbox } from '#libraries/embedded-log'
 
 export type Value = { readonly parts: readonly string[] }
 /** A message's value. It names the run that has sent it, and its place among that run's messages. */

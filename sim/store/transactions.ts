@@ -1,8 +1,8 @@
 /** Random transactions, and the checks of their answers. No two runs of a function do the same. */
-import { present } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
-import { LogError, TransactionError } from '../../src/embedded/index.ts'
-import type { TableReader, Transaction } from '../../src/embedded/index.ts'
+import { present } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { LogError, TransactionError } from '#libraries/embedded-log'
+import type { TableReader, Transaction } from '#libraries/embedded-log'
 import { Violation } from '../violation.ts'
 import { check, checkEqual } from './checks.ts'
 import { rowsOf } from './messages.ts'

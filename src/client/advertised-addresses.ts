@@ -3,7 +3,7 @@
  * cluster advertises, such as a container's internal host name. A node that is down causes the same
  * error, so the explanation does not change the error's class, and callers still retry.
  */
-import type { Clock } from '../io/index.ts'
+import type { Clock } from '#foundation/io'
 import { isAuthenticationFailure } from './errors.ts'
 
 /** Shorter failures may be a restart. */

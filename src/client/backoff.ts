@@ -1,7 +1,7 @@
 /** The client's retry policy: growing pauses with jitter, until a time limit or an abort signal. */
-import { retryDelayMs } from '../base/index.ts'
-import { unlessAborted } from '../io/index.ts'
-import type { Entropy } from '../io/index.ts'
+import { retryDelayMs } from '#foundation/base'
+import { unlessAborted } from '#foundation/io'
+import type { Entropy } from '#foundation/io'
 import { isRetriable, UnreachableError } from './errors.ts'
 
 const FIRST_MS = 25

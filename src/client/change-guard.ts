@@ -33,9 +33,9 @@ import {
   UnregisterBrokerRequest,
   UnregisterControllerRequest,
   UpdateFeaturesRequest,
-} from '../protocol/index.ts'
-import { RpcError } from '../rpc/index.ts'
-import type { Interceptor, NodeConnection } from '../rpc/index.ts'
+} from '#kafka/protocol'
+import { RpcError } from '#kafka/rpc'
+import type { Interceptor, NodeConnection } from '#kafka/rpc'
 import { isTimeout, UnreachableError } from './errors.ts'
 
 const CONTROLLER_CHANGES = new Set(

@@ -2,8 +2,9 @@
  * Opens and caches connections to the nodes of any Kafka cluster: to any broker, a given broker,
  * the controller, or a coordinator.
  */
-import { sleep } from '../io/index.ts'
-import type { FetchJson, Io } from '../io/index.ts'
+import { sleep } from '#foundation/io'
+import type { FetchJson, Io } from '#foundation/io'
+import type { Decoded, Message } from '#kafka/codec'
 import {
   errorCodes,
   FindCoordinatorRequest,
@@ -11,10 +12,9 @@ import {
   isRetriable,
   MetadataRequest,
   MetadataResponse,
-} from '../protocol/index.ts'
-import { ConnectionCache, NodeConnection } from '../rpc/index.ts'
-import type { ClientSecurity, Interceptor, SendOptions } from '../rpc/index.ts'
-import type { Decoded, Message } from '../wire/index.ts'
+} from '#kafka/protocol'
+import { ConnectionCache, NodeConnection } from '#kafka/rpc'
+import type { ClientSecurity, Interceptor, SendOptions } from '#kafka/rpc'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
 import { Backoff, retry } from './backoff.ts'

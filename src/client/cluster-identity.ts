@@ -3,10 +3,10 @@
  * was wiped comes back at its old address as a new, empty cluster. A program that connected to that
  * cluster would create its topics again and find none of its records.
  */
-import { within } from '../io/index.ts'
-import type { Clock } from '../io/index.ts'
-import { MetadataRequest, MetadataResponse } from '../protocol/index.ts'
-import type { NodeConnection } from '../rpc/index.ts'
+import { within } from '#foundation/io'
+import type { Clock } from '#foundation/io'
+import { MetadataRequest, MetadataResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { formatAddress } from './address.ts'
 import { isTimeout, UnreachableError } from './errors.ts'
 

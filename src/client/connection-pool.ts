@@ -1,4 +1,4 @@
-import { ConnectionCache } from '../rpc/index.ts'
+import { ConnectionCache } from '#kafka/rpc'
 import { AdvertisedAddresses } from './advertised-addresses.ts'
 import { ClusterIdentity } from './cluster-identity.ts'
 

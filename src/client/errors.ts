@@ -5,7 +5,7 @@ import {
   errorMessage,
   errorName,
   isRetriable as isRetriableCode,
-} from '../protocol/index.ts'
+} from '#kafka/protocol'
 
 /** An error code that a node returned. */
 export class KafkaError extends Error {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { errorCodes } from '../protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
 import { KafkaError, UnreachableError } from './errors.ts'
 import { nullOnError } from './partial.ts'
 

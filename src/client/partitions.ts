@@ -1,8 +1,8 @@
 /** Finds the leaders of partitions, and sends requests to them. */
-import { PartitionMap, partitionName, slices } from '../base/index.ts'
-import type { TopicPartition } from '../base/index.ts'
-import { errorCodes, isRetriable as isRetriableCode } from '../protocol/index.ts'
-import type { NodeConnection } from '../rpc/index.ts'
+import { PartitionMap, partitionName, slices } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes, isRetriable as isRetriableCode } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { Backoff } from './backoff.ts'
 import type { ClusterClient } from './cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from './errors.ts'

@@ -1,4 +1,4 @@
-import type { RecordHeader, RecordView } from '../records/index.ts'
+import type { RecordHeader, RecordView } from '#kafka/records'
 
 /** One record as a consumer gets it. */
 export type ConsumedRecord = RecordView

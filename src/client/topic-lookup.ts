@@ -1,7 +1,7 @@
-import { nextTurn } from '../io/index.ts'
-import type { Clock } from '../io/index.ts'
-import { MetadataRequest, MetadataResponse } from '../protocol/index.ts'
-import type { NodeConnection } from '../rpc/index.ts'
+import { nextTurn } from '#foundation/io'
+import type { Clock } from '#foundation/io'
+import { MetadataRequest, MetadataResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import type { ClusterMetadata, TopicMetadata } from './cluster-client.ts'
 
 const TOPICS_MAX = 1_000

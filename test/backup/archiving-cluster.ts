@@ -1,6 +1,6 @@
 /** Three real nodes that archive, and what they say about it. */
 import assert from 'node:assert/strict'
-import type { ArchiverReport, BackupReport } from '../../src/http-reports/index.ts'
+import type { ArchiverReport, BackupReport } from '#kafka/http-reports'
 import type { Settings } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import type { PointSummary } from '../../src/archive/index.ts'
+import type { PointSummary } from '#storage/archive'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
 import { firstSeed } from '../harness/depth.ts'
 import { Metrics } from '../harness/metrics.ts'

@@ -6,8 +6,8 @@
  */
 import { afterAll, beforeAll, test } from 'vitest'
 
-import type { PointSummary } from '../../src/archive/index.ts'
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
+import type { PointSummary } from '#storage/archive'
 import { installConfluentKafka } from '../clients/install.ts'
 import { required } from '../harness/install.ts'
 import { once } from '../harness/once.ts'

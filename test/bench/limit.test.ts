@@ -1,11 +1,11 @@
 /** The case `limit` counts only real work, on servers that are warm. */
 import { expect, test } from 'vitest'
+import { encodeResponse, FetchResponse, ProduceResponse } from '#kafka/protocol'
+import { BATCH_HEADER_SIZE, verifyBatch } from '#kafka/records'
 import { ResponseSampler } from '../../bench/lib/responses.ts'
 import { event, eventBatch } from '../../bench/limit/events.ts'
 import { checkAcknowledged, Consumer } from '../../bench/limit/replay.ts'
 import { isSteady } from '../../bench/limit/warm-up.ts'
-import { encodeResponse, FetchResponse, ProduceResponse } from '../../src/protocol/index.ts'
-import { BATCH_HEADER_SIZE, verifyBatch } from '../../src/records/index.ts'
 
 test('events are JSON of 200 bytes', () => {
   for (let number = 0; number < 1000; number++) {

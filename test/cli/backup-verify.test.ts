@@ -1,9 +1,9 @@
 /** `highwater backup verify` on archives whose objects are intact, but whose points lack records. */
 import { expect, test } from 'vitest'
-import { ArchiveWriter } from '../../src/archive/index.ts'
-import type { Gap, Verdict } from '../../src/archive/index.ts'
-import { logNameOf } from '../../src/backup/index.ts'
-import { folderStore, nodeIo } from '../../src/io/index.ts'
+import { folderStore, nodeIo } from '#foundation/io'
+import { ArchiveWriter } from '#storage/archive'
+import type { Gap, Verdict } from '#storage/archive'
+import { logNameOf } from '#operations/backup'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 

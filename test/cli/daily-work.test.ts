@@ -1,6 +1,7 @@
 /** Settings with units, sizes, misspelt names, and the rule for destructive commands. */
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { errorCodes } from '#kafka/protocol'
 import {
   alterConfigs,
   alterReassignments,
@@ -11,12 +12,11 @@ import {
   listReassignments,
   trim,
   visibleTopics,
-} from '../../src/client/admin/index.ts'
-import type { ConfigTarget } from '../../src/client/admin/index.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
-import { TestClient } from '../harness/client.ts'
+} from '#client/admin'
+import type { ConfigTarget } from '#client/admin'
+import type { TestCluster } from '#app/testing'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
 import { Child, projectRoot, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'

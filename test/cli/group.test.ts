@@ -6,21 +6,16 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { committedOffsets, findGroup, setGroupOffsets } from '../../src/client/admin/index.ts'
-import { createAcls } from '../../src/client/security/index.ts'
-import { observeGroup, planSkip, skipRecord } from '../../src/client/groups/index.ts'
-import type { Diagnosis } from '../../src/client/groups/index.ts'
-import {
-  operations,
-  patternTypes,
-  permissionTypes,
-  resourceTypes,
-} from '../../src/security/acls/index.ts'
-import { TestClient } from '../harness/client.ts'
+import { operations, patternTypes, permissionTypes, resourceTypes } from '#kafka/security/acls'
+import { committedOffsets, findGroup, setGroupOffsets } from '#client/admin'
+import { observeGroup, planSkip, skipRecord } from '#client/groups'
+import type { Diagnosis } from '#client/groups'
+import { createAcls } from '#client/security'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
+import { eventually } from '../harness/eventually.ts'
 import { commitInTransaction, joinIdly } from '../harness/groups.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/eventually.ts'
 import { startTeams } from '../harness/teams.ts'
 import type { Commands, Teams } from '../harness/teams.ts'
 import { ManualProducer, withoutVerification } from '../harness/transactions.ts'

@@ -1,10 +1,10 @@
 /** What `highwater kafka-script` prints for scripts to read. `test:deploy` runs it under the scripts' names. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { translate } from '../../src/cli/kafka-scripts/table.ts'
-import { listUsers } from '../../src/client/security/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
-import { TestClient } from '../harness/client.ts'
+import { listUsers } from '#client/security'
+import type { TestCluster } from '#app/testing'
+import { translate } from '../../src/app/cli/kafka-scripts/table.ts'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
 import type { Finished } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 

@@ -6,14 +6,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import {
-  alterConfigs,
-  cordonBroker,
-  describeConfigs,
-  describeLogDirs,
-} from '../../src/client/admin/index.ts'
-import { TestClient } from '../harness/client.ts'
+import { alterConfigs, cordonBroker, describeConfigs, describeLogDirs } from '#client/admin'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import type { InProcessNode } from '../harness/in-process-node.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'

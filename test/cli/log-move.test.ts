@@ -1,11 +1,11 @@
 /**
- * `highwater log move`. The moves themselves are tested in src/replicated/move.
+ * `highwater log move`. The moves themselves are tested in src/libraries/replicated-log/move.
  *
  * @module-tag ci
  */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { openLog } from '../../src/embedded/index.ts'
+import { openLog } from '#libraries/embedded-log'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'

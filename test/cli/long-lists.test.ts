@@ -3,21 +3,21 @@
  * node. The tests call the commands' functions, because they count requests in this process.
  */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { Arguments } from '../../src/cli/kafka-scripts/arguments.ts'
-import { describeConsumerGroups } from '../../src/cli/kafka-scripts/groups.ts'
+import { NodeConnection } from '#kafka/rpc'
 import {
   createTopics,
   describeLogDirs,
   describeTopics,
   electLeaders,
   setGroupOffsets,
-} from '../../src/client/admin/index.ts'
-import { gatherReplicas } from '../../src/client/http/index.ts'
-import { partitionsOf } from '../../src/client/offsets/index.ts'
+} from '#client/admin'
+import { gatherReplicas } from '#client/http'
+import { partitionsOf } from '#client/offsets'
+import { findHanging } from '#client/transactions'
+import type { TestCluster } from '#app/testing'
+import { Arguments } from '../../src/app/cli/kafka-scripts/arguments.ts'
+import { describeConsumerGroups } from '../../src/app/cli/kafka-scripts/groups.ts'
 import { askLeaders } from '../../src/client/partitions.ts'
-import { findHanging } from '../../src/client/transactions/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { joinIdly } from '../harness/groups.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'

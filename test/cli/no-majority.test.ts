@@ -1,7 +1,7 @@
 /** The commands, and another client, while the controller and one of two brokers are down. */
 import kafkajs from 'kafkajs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { TestCluster } from '../../src/testing/index.ts'
+import type { TestCluster } from '#app/testing'
 import { highwater } from '../harness/cli.ts'
 import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'

@@ -1,7 +1,7 @@
 /** The replicated log `shop` and the job queue `mails`, with something to lose in each part. */
 import { expect, onTestFinished, vi } from 'vitest'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
-import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
+import { openStateMachine } from '#libraries/replicated-log/package'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const HOUR_MS = 3_600_000

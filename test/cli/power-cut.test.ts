@@ -2,10 +2,10 @@
 import { globSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { groupOffsets } from '../../src/client/admin/index.ts'
-import type { GroupRef } from '../../src/client/admin/index.ts'
-import { moveOffsets } from '../../src/console/actions/offsets.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
+import { groupOffsets } from '#client/admin'
+import type { GroupRef } from '#client/admin'
+import type { TestCluster } from '#app/testing'
+import { moveOffsets } from '../../src/operations/console/actions/offsets.ts'
 import { callHere } from '../harness/cli.ts'
 import type { CommandOptions } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
@@ -61,7 +61,7 @@ test.for([
 })
 
 test('commands write with node:fs only through durable-files.ts, or what ends with their process', () => {
-  const writing = globSync('src/cli/**/*.ts', { cwd: projectRoot })
+  const writing = globSync('src/app/cli/**/*.ts', { cwd: projectRoot })
     .filter((file) => !/\.(test|fixture)\.ts$/.test(file))
     .filter((file) =>
       /\b(write|append|copy|cp|rename|createWrite)\w*[^{}]*\} from 'node:fs/.test(
@@ -69,9 +69,9 @@ test('commands write with node:fs only through durable-files.ts, or what ends wi
       ),
     )
   expect(writing.map((file) => file.replaceAll('\\', '/')).toSorted()).toEqual([
-    'src/cli/durable-files.ts',
-    'src/cli/local-cluster/start-again.ts',
-    'src/cli/test-cluster-security.ts',
+    'src/app/cli/durable-files.ts',
+    'src/app/cli/local-cluster/start-again.ts',
+    'src/app/cli/test-cluster-security.ts',
   ])
 })
 

@@ -4,8 +4,8 @@
  * @module-tag ci
  */
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
+import type { TestCluster } from '#app/testing'
 import { highwater } from '../harness/cli.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 

@@ -1,16 +1,11 @@
 /** `highwater queue`, and what `group` and `doctor` say about a job queue. */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
-import {
-  countDeadLetters,
-  JobStore,
-  layoutOf,
-  retryOrDeleteDeadLetters,
-} from '../../src/queue/index.ts'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
-import type { Queue } from '../../src/queue/package/index.ts'
-import { newJob } from '../../src/queue/storage/job-record.ts'
-import { readSizeLimits } from '../../src/queue/storage/setup.ts'
+import { listStartAndEndOffsets, partitionsOf } from '#client/offsets'
+import { countDeadLetters, JobStore, layoutOf, retryOrDeleteDeadLetters } from '#libraries/queue'
+import { FinalError, openQueue } from '#libraries/queue/package'
+import type { Queue } from '#libraries/queue/package'
+import { newJob } from '../../src/libraries/queue/storage/job-record.ts'
+import { readSizeLimits } from '../../src/libraries/queue/storage/setup.ts'
 import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { isLong } from '../harness/depth.ts'

@@ -4,13 +4,8 @@
  * @module-tag ci
  */
 import { expect, it, onTestFinished } from 'vitest'
-import {
-  copySubjects,
-  planCopy,
-  registryAccess,
-  SchemaRegistry,
-} from '../../src/client/registry/index.ts'
-import { nodeFetchJson } from '../../src/io/index.ts'
+import { nodeFetchJson } from '#foundation/io'
+import { copySubjects, planCopy, registryAccess, SchemaRegistry } from '#client/registry'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 import { asConfluent, avro, save, startBuiltIn } from './registry.fixture.ts'
 import type { Served } from './registry.fixture.ts'

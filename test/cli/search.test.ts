@@ -6,15 +6,15 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { TestCluster } from '../../src/testing/index.ts'
+import type { TestCluster } from '#app/testing'
 import { startRegistry } from '../console/content.ts'
 import { produceAll, shopOrders } from '../console/shop.ts'
-import { TestClient } from '../harness/client.ts'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
+import { eventually } from '../harness/eventually.ts'
 import { Child, projectRoot, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
-import { eventually } from '../harness/eventually.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const ORDERS = [...shopOrders(300, Date.now())]

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { nodeDisk } from '../../src/io/index.ts'
+import { nodeDisk } from '#foundation/io'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 

@@ -4,15 +4,15 @@
  * @module-tag ci
  */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { waitTeller } from '../../src/cli/commands/consume/waits.ts'
-import { FetchLoop } from '../../src/client/consumer/index.ts'
-import { findHanging } from '../../src/client/transactions/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
-import { TestClient } from '../harness/client.ts'
+import { FetchLoop } from '#client/consumer'
+import { findHanging } from '#client/transactions'
+import type { TestCluster } from '#app/testing'
+import { waitTeller } from '../../src/app/cli/commands/consume/waits.ts'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
+import { eventually } from '../harness/eventually.ts'
 import { commitInTransaction } from '../harness/groups.ts'
 import type { Finished } from '../harness/processes.ts'
-import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 import { eagerCleaning, ManualProducer, withoutVerification } from '../harness/transactions.ts'
 

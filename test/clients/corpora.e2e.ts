@@ -1,7 +1,7 @@
 /** Every client reads what every client has written, with every codec. */
 import { afterAll, describe, test } from 'vitest'
 
-import { listStartAndEndOffsets } from '../../src/client/offsets/index.ts'
+import { listStartAndEndOffsets } from '#client/offsets'
 import { TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
 import { once } from '../harness/once.ts'

@@ -1,17 +1,17 @@
 /** The small form of `test/soak/crowd.ts`, in simulated time. It counts answers in place of bytes. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { sleep } from '../../src/io/index.ts'
-import type { Clock } from '../../src/io/index.ts'
-import { sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import type { Api } from '../../src/protocol/index.ts'
-import { ResponseMemory } from '../../src/server/admission/response-memory.ts'
+import { sleep } from '#foundation/io'
+import type { Clock } from '#foundation/io'
+import type { Api } from '#kafka/protocol'
+import { handlers } from '#broker/server/handlers'
+import { ResponseMemory } from '../../src/broker/server/admission/response-memory.ts'
 import {
   RESPONSE_ELEMENT_BYTES,
   UNRESERVED_RESPONSE_ELEMENTS,
-} from '../../src/server/admission/response-memory.ts'
-import { handlers } from '../../src/server/handlers/index.ts'
+} from '../../src/broker/server/admission/response-memory.ts'
 import { Crowd, crowdApis } from '../harness/crowd/crowd.ts'
 import { crowdSettings } from '../harness/crowd/setup.ts'
+import { sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const CLIENTS = 12
 const SIZES = { topics: 20, partitionsPerTopic: 30, ownTopics: 1, fetchedTopics: 1, groups: 900 }

@@ -1,7 +1,7 @@
 /** @module-tag ci */
 import { expect, onTestFinished, test } from 'vitest'
-import { deleteRecordsAt } from '../../src/client/admin/index.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
+import { deleteRecordsAt } from '#client/admin'
 import { highwater } from '../harness/cli.ts'
 import { fetchValues, TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'

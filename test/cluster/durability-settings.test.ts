@@ -1,12 +1,12 @@
 /** The settings and metrics of durability do what they say when brokers die. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { errorCodes } from '../../src/protocol/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
+import { errorCodes } from '#kafka/protocol'
+import type { TestCluster } from '#app/testing'
 import { TestClient } from '../harness/client.ts'
+import { eventually } from '../harness/eventually.ts'
 import { Metrics } from '../harness/metrics.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
 const ALL = [1, 2, 3]

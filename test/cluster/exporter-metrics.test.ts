@@ -6,27 +6,18 @@
 import { text as textOf } from 'node:stream/consumers'
 import { afterEach, expect, test, vi } from 'vitest'
 
-import {
-  askCoordinator,
-  createTopic,
-  deleteRecords,
-  deleteTopics,
-} from '../../src/client/admin/index.ts'
-import { checkError, ClusterClient } from '../../src/client/index.ts'
-import { commitOffsets, outsider } from '../../src/client/offsets/index.ts'
-import { scrape } from '../../src/http/metrics-text.ts'
-import { samplesOf } from '../../src/io/index.ts'
-import { StoredLog } from '../../src/log/dirs/stored-log.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import {
-  JoinGroupRequest,
-  JoinGroupResponse,
-  ListOffsetsRequest,
-} from '../../src/protocol/index.ts'
-import { Partitions } from '../../src/replication/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+import { samplesOf } from '#foundation/io'
+import { JoinGroupRequest, JoinGroupResponse, ListOffsetsRequest } from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
+import { Partitions } from '#broker/replication'
+import { checkError, ClusterClient } from '#client'
+import { askCoordinator, createTopic, deleteRecords, deleteTopics } from '#client/admin'
+import { commitOffsets, outsider } from '#client/offsets'
+import { scrape } from '../../src/broker/http/metrics-text.ts'
+import { StoredLog } from '../../src/storage/log/dirs/stored-log.ts'
 import type { Settings } from '../harness/broker.ts'
 import { produce } from '../harness/client.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const CONTROLLER = 9
 const LAG = 'kafka_consumergroup_lag'

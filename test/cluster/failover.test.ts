@@ -2,14 +2,14 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { errorCodes } from '../../src/protocol/index.ts'
-import { TestClient } from '../harness/client.ts'
+import { errorCodes } from '#kafka/protocol'
 import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
+import { eventually } from '../harness/eventually.ts'
 import { longTimeouts } from '../harness/long-timeouts.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually } from '../harness/eventually.ts'
 
 const ALL = [1, 2, 3]
 const SHORT_MS = 1_500

@@ -5,7 +5,7 @@ import {
   AddOffsetsToTxnResponse,
   EndTxnRequest,
   EndTxnResponse,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
 import { ask } from '../harness/permissions/requests.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 import { Queue } from '../protocol/queue.fixture.ts'

@@ -6,8 +6,8 @@ import {
   errorName,
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { Queue } from '../protocol/queue.fixture.ts'
 
 type Kind = 'consumer' | 'share'

@@ -4,11 +4,8 @@
  * @module-tag ci
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { present } from '../../src/base/index.ts'
-import { createTopic } from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import type { Connection } from '../../src/io/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
+import { present } from '#foundation/base'
+import type { Connection } from '#foundation/io'
 import {
   encodeRequest,
   errorCodes,
@@ -22,13 +19,16 @@ import {
   OffsetCommitResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { AppendAtEndRequest, AppendAtEndResponse } from '../../src/protocol/extensions/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import { handlers } from '../../src/server/handlers/index.ts'
+} from '#kafka/protocol'
+import { AppendAtEndRequest, AppendAtEndResponse } from '#kafka/protocol/extensions'
+import { buildBatch } from '#kafka/records'
+import { handlers } from '#broker/server/handlers'
+import { ClusterClient } from '#client'
+import { createTopic } from '#client/admin'
 import type { Settings } from '../harness/broker.ts'
 import { produce } from '../harness/client.ts'
 import type { Topic } from '../harness/client.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const [KIB, MIB] = [1024, 1024 * 1024]
 

@@ -4,27 +4,27 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { ArchiveReader } from '../../src/archive/index.ts'
-import { restoreNode } from '../../src/backup/restore/index.ts'
-import { restoreTopics } from '../../src/backup/topic/index.ts'
-import type { RestoreTopicOptions } from '../../src/backup/topic/index.ts'
-import { createTopic, deleteTopics } from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { readRestoreNode } from '../../src/node/index.ts'
-import { sourceOf } from '../../src/node/test-world.fixture.ts'
-import { deleteQueue } from '../../src/queue/admin/queues.ts'
-import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { layoutOf } from '../../src/queue/storage/layout.ts'
-import { ReplicatedMachine } from '../../src/replicated/index.ts'
-import { LIST } from '../../src/replicated/log-world.fixture.ts'
-import { restorePermissions } from '../../src/replicated/permissions-world.fixture.ts'
-import { patternTypes } from '../../src/security/acls/index.ts'
-import { SimStore } from '../../src/world/index.ts'
+import { SimStore } from '#foundation/simulated'
+import { patternTypes } from '#kafka/security/acls'
+import { ArchiveReader } from '#storage/archive'
+import { ClusterClient } from '#client'
+import { createTopic, deleteTopics } from '#client/admin'
+import { ReplicatedMachine } from '#libraries/replicated-log'
+import { restoreNode } from '#operations/backup/restore'
+import { restoreTopics } from '#operations/backup/topic'
+import type { RestoreTopicOptions } from '#operations/backup/topic'
+import { readRestoreNode } from '#app/node'
+import { deleteQueue } from '../../src/libraries/queue/admin/queues.ts'
+import { layoutOf } from '../../src/libraries/queue/storage/layout.ts'
 import { ask, grant } from '../harness/permissions/requests.ts'
+import { sourceOf } from '../harness/test-world.ts'
+import { QueueWorld } from '../queue/queue-world.fixture.ts'
+import { LIST } from '../replicated-log/log-world.fixture.ts'
+import { restorePermissions } from '../replicated-log/permissions-world.fixture.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../src/backup/service/archiving.ts')
-await import('../../src/backup/service/index.ts')
+await import('../../src/operations/backup/service/archiving.ts')
+await import('#operations/backup/service')
 
 const BACKUP = { 'backup.url': 's3://bucket/x', 'backup.interval.ms': '1000' }
 const LOG = { owners: [{ kind: 'log', name: 'shop' }] } as const

@@ -4,10 +4,10 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { createTopic, groupOffsets } from '../../src/client/admin/index.ts'
-import { updateRecord } from '../../src/coordinator-records/share-state/index.ts'
-import { JobQueue } from '../../src/queue/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import { updateRecord } from '#kafka/coordinator-records/share-state'
+import { buildBatch } from '#kafka/records'
+import { createTopic, groupOffsets } from '#client/admin'
+import { JobQueue } from '#libraries/queue'
 import { OLD_ID, RestoreScene } from './restore-topic.fixture.ts'
 import type { OldTopic } from './restore-topic.fixture.ts'
 

@@ -1,14 +1,6 @@
 /** Simulated brokers, and an archive whose points a test writes batch by batch. */
-import { ArchiveReader, ArchiveWriter } from '../../src/archive/index.ts'
-import type { ArchivedLog, Extent, Point } from '../../src/archive/index.ts'
-import { encodeMetadataFile, logNameOf, METADATA_FILE } from '../../src/backup/index.ts'
-import { restoreTopic, restoreTopics } from '../../src/backup/topic/index.ts'
-import type { RestoredTopic, RestoreTopicOptions } from '../../src/backup/topic/index.ts'
-import { present } from '../../src/base/index.ts'
-import { describeTopics } from '../../src/client/admin/index.ts'
-import type { TopicState } from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { folderStore } from '../../src/io/index.ts'
+import { present } from '#foundation/base'
+import { folderStore } from '#foundation/io'
 import {
   applyRecords,
   configResourceTypes,
@@ -18,11 +10,19 @@ import {
   METADATA_VERSION_DEFAULT,
   metadataRecord,
   partitionRecord,
-} from '../../src/metadata/index.ts'
-import type { MetadataRecord } from '../../src/metadata/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import { offsetEndOf, readBatchHeader } from '../../src/records/index.ts'
+} from '#kafka/metadata'
+import type { MetadataRecord } from '#kafka/metadata'
+import { offsetEndOf, readBatchHeader } from '#kafka/records'
+import { ArchiveReader, ArchiveWriter } from '#storage/archive'
+import type { ArchivedLog, Extent, Point } from '#storage/archive'
+import { ClusterClient } from '#client'
+import { describeTopics } from '#client/admin'
+import type { TopicState } from '#client/admin'
+import { encodeMetadataFile, logNameOf, METADATA_FILE } from '#operations/backup'
+import { restoreTopic, restoreTopics } from '#operations/backup/topic'
+import type { RestoredTopic, RestoreTopicOptions } from '#operations/backup/topic'
 import type { Settings } from '../harness/broker.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const CONTROLLER = 9
 export const OLD_ID = 'b2xkIG9yZGVycyB0b3BpYw'

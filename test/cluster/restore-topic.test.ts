@@ -4,27 +4,22 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
+import { offsetCommitRecord } from '#kafka/coordinator-records'
+import { updateRecord } from '#kafka/coordinator-records/share-state'
+import { transactionRecord } from '#kafka/coordinator-records/transactions'
+import * as protocol from '#kafka/protocol'
+import { RestoreAppendRequest, RestoreAppendResponse } from '#kafka/protocol/extensions'
+import { buildBatch, buildEndTransactionMarker, isAbortMarker, wholeBatches } from '#kafka/records'
+import type { BatchOptions } from '#kafka/records'
 import {
   alterConfigs,
   committedOffsets,
   createTopic,
   deleteTopics,
   describeConfigs,
-} from '../../src/client/admin/index.ts'
-import { END, listOffsets, START } from '../../src/client/offsets/index.ts'
-import { offsetCommitRecord } from '../../src/coordinator-records/index.ts'
-import { updateRecord } from '../../src/coordinator-records/share-state/index.ts'
-import { transactionRecord } from '../../src/coordinator-records/transactions/index.ts'
-import { RestoreAppendRequest, RestoreAppendResponse } from '../../src/protocol/extensions/index.ts'
-import * as protocol from '../../src/protocol/index.ts'
-import {
-  buildBatch,
-  buildEndTransactionMarker,
-  isAbortMarker,
-  wholeBatches,
-} from '../../src/records/index.ts'
-import type { BatchOptions } from '../../src/records/index.ts'
+} from '#client/admin'
+import { END, listOffsets, START } from '#client/offsets'
 import { fetchValues } from '../harness/client.ts'
 import { OLD_EPOCH, OLD_ID, RestoreScene } from './restore-topic.fixture.ts'
 import type { OldTopic } from './restore-topic.fixture.ts'

@@ -1,17 +1,17 @@
 /** A share group whose coordinator, share coordinator and partition are on different brokers. */
 import { expect, test } from 'vitest'
-import { askCoordinator, createTopic } from '../../src/client/admin/index.ts'
-import { checkError, ClusterClient } from '../../src/client/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
+import { checkError, ClusterClient } from '#client'
+import { askCoordinator, createTopic } from '#client/admin'
 import type { Settings } from '../harness/broker.ts'
 import { produce } from '../harness/client.ts'
 import { ask } from '../harness/permissions/requests.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const STATE = '__share_group_state'
 

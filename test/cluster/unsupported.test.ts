@@ -1,16 +1,16 @@
 /** Nodes that meet levels, records and topics which other software has written, in the simulator. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { present } from '../../src/base/index.ts'
-import { directoryIds, encodeRecord, metadataRecord } from '../../src/metadata/index.ts'
-import { SupportCheck } from '../../src/node/cluster/support-check.ts'
-import type { RunningNode } from '../../src/node/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import { formatDirectories } from '../../src/quorum/index.ts'
-import { buildBatch, offsetEndOf, wholeBatches } from '../../src/records/index.ts'
+import { present } from '#foundation/base'
+import { directoryIds, encodeRecord, metadataRecord } from '#kafka/metadata'
+import { buildBatch, offsetEndOf, wholeBatches } from '#kafka/records'
+import { formatDirectories } from '#broker/quorum'
+import type { RunningNode } from '#app/node'
+import { SupportCheck } from '../../src/app/node/cluster/support-check.ts'
 import { singleNodeSettings } from '../harness/broker.ts'
 import type { Settings } from '../harness/broker.ts'
 import { ask, errorsIn, valuesIn } from '../harness/permissions/requests.ts'
 import type { Fields } from '../harness/permissions/requests.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const FIRST_SEGMENT = '00000000000000000000.log'
 const METADATA_SEGMENT = `/data/__cluster_metadata-0/${FIRST_SEGMENT}`

@@ -1,8 +1,8 @@
 /** `highwater doctor` names each setting by which one broker deletes what the others keep. */
 import { expect, test } from 'vitest'
-import { ClusterClient } from '../../src/client/index.ts'
-import { diagnose, gatherSetup } from '../../src/durability/index.ts'
-import { cluster } from '../../src/node/storage/nodes.fixture.ts'
+import { ClusterClient } from '#client'
+import { diagnose, gatherSetup } from '#operations/doctor'
+import { cluster } from '../node/storage/nodes.fixture.ts'
 
 async function differencesOf(first: Record<string, string>, second: Record<string, string>) {
   const [one, two] = await cluster(['broker,controller', 'broker'])

@@ -1,18 +1,18 @@
 /** What DescribeConfigs and ListConfigResources tell about a node that runs in this process. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import { configResourceTypes } from '../../src/metadata/index.ts'
-import { fromCommandLine, startNode } from '../../src/node/index.ts'
-import type { RunningNode } from '../../src/node/index.ts'
+import { nodeIo } from '#foundation/io'
+import { configResourceTypes } from '#kafka/metadata'
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
   errorCodes,
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
-} from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { createTopic } from '#client/admin'
+import { fromCommandLine, startNode } from '#app/node'
+import type { RunningNode } from '#app/node'
 import { connectTo } from '../harness/client.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 

@@ -3,18 +3,18 @@
  * changes a running node's settings, and records which keys the node then reads from the new ones.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { alterConfigs, createTopic } from '../../src/client/admin/index.ts'
 import {
   brokerConfigNames,
   brokerConfigs,
   BrokerSettings,
   whyIneffectiveOnBroker,
-} from '../../src/metadata/index.ts'
+} from '#kafka/metadata'
+import { alterConfigs, createTopic } from '#client/admin'
 import { TestClient } from '../harness/client.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
-import { ca, server } from '../security/tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
+import { ca, server } from '../security/tls/nodes.fixture.ts'
 
 /** A node reads these only for backups, schemas, groups, scrapes, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
@@ -39,7 +39,7 @@ const NOT_NEEDED_HERE = [
   'ssl.protocol',
   'ssl.endpoint.identification.algorithm',
 ]
-/** These are read when an internal topic is created. src/cli/grow/grow.test.ts changes them first. */
+/** These are read when an internal topic is created. test/cli/grow/grow.test.ts changes them first. */
 const OF_INTERNAL_TOPICS = [
   'offsets.topic.replication.factor',
   'transaction.state.log.replication.factor',

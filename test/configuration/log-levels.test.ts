@@ -1,14 +1,14 @@
 /** Log levels of running nodes: the resource BROKER_LOGGER. */
 import { expect, test } from 'vitest'
 
-import { alterConfigs, describeConfigs } from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { configResourceTypes } from '../../src/metadata/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import * as m from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { configResourceTypes } from '#kafka/metadata'
+import * as m from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { ClusterClient } from '#client'
+import { alterConfigs, describeConfigs } from '#client/admin'
 import { ask, grant } from '../harness/permissions/requests.ts'
 import { SecuredWorld } from '../harness/permissions/secured-world.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
 
 const { BROKER, BROKER_LOGGER } = configResourceTypes
 const [SET, DELETE, APPEND] = [0, 1, 2]

@@ -1,20 +1,15 @@
 /** Retention and compaction never reach the records of a log or a queue, whichever tool changes settings. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import {
-  addPartitions,
-  alterConfigs,
-  createTopic,
-  describeConfigs,
-} from '../../src/client/admin/index.ts'
-import type { ConfigTarget } from '../../src/client/admin/index.ts'
-import { controllerRequests } from '../../src/controller/index.ts'
-import type { LogEvent } from '../../src/machine/index.ts'
-import { AlterConfigsRequest, AlterConfigsResponse, errorName } from '../../src/protocol/index.ts'
-import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { ReplicatedLog } from '../../src/replicated/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+import { AlterConfigsRequest, AlterConfigsResponse, errorName } from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
+import { controllerRequests } from '#broker/controller'
+import { addPartitions, alterConfigs, createTopic, describeConfigs } from '#client/admin'
+import type { ConfigTarget } from '#client/admin'
+import { ReplicatedLog } from '#libraries/replicated-log'
+import type { LogEvent } from '#libraries/state-machine'
 import { ask, grant } from '../harness/permissions/requests.ts'
+import { failureOf, inWorld } from '../queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../queue/queue-world.fixture.ts'
 
 type Settings = Record<string, string>
 

@@ -1,7 +1,7 @@
 /** The pictures of `pictures.ts` that need a secured node. */
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { alterQuotas } from '../../src/client/quotas/index.ts'
+import { alterQuotas } from '#client/quotas'
 import { ManualProducer } from '../harness/transactions.ts'
 import { Secured } from './secured.ts'
 import { withClient } from './site.ts'

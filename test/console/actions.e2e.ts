@@ -1,9 +1,9 @@
 /** An action takes what the user chose, once, and only with the permission for it. */
 import assert from 'node:assert/strict'
 import { onTestFinished } from 'vitest'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
-import { openStore } from '../../src/replicated/package/index.ts'
-import type { Outbox } from '../../src/store/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
+import { openStore } from '#libraries/replicated-log/package'
+import type { Outbox } from '#libraries/store'
 import { soon } from './browser.ts'
 import type { Tab } from './browser.ts'
 import { securedTest as test } from './sites.fixture.ts'

@@ -1,11 +1,16 @@
 /** Calls the console's endpoints in simulated time, without its thread and its HTTP port. */
-import { Cluster } from '../../src/console/core/cluster.ts'
-import { bind } from '../../src/console/core/endpoint.ts'
-import type { Changes, MessageCalls, Questions, Views } from '../../src/console/contract/index.ts'
-import { changes, messageCalls, questions, views } from '../../src/console/worker/routes.ts'
-import type { FetchJson } from '../../src/io/index.ts'
-import { ADMIN_PORT } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import type { FetchJson } from '#foundation/io'
+import type { Changes, MessageCalls, Questions, Views } from '#operations/console/contract'
+import { Cluster } from '../../src/operations/console/core/cluster.ts'
+import { bind } from '../../src/operations/console/core/endpoint.ts'
+import {
+  changes,
+  messageCalls,
+  questions,
+  views,
+} from '../../src/operations/console/worker/routes.ts'
+import { ADMIN_PORT } from '../queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../queue/queue-world.fixture.ts'
 
 /** The console's back end for one user, or for the super user. `defaults` are part of each query. */
 export function backEndOf(world: QueueWorld, defaults: object, user?: string) {

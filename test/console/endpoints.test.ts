@@ -1,5 +1,8 @@
 /** The console's views and actions on a real node, which refuses some groups and topics. */
 import { afterAll, expect, test, vi } from 'vitest'
+import { nodeFetchJson, nodeIo } from '#foundation/io'
+import { OffsetCommitRequest, OffsetCommitResponse } from '#kafka/protocol'
+import { ClusterClient } from '#client'
 import {
   alterConfigs,
   askCoordinator,
@@ -7,19 +10,16 @@ import {
   createTopic,
   describeConfigs,
   setGroupOffsets,
-} from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { AllTopics } from '../../src/console/core/all-topics.ts'
-import { Cluster } from '../../src/console/core/cluster.ts'
-import { bind } from '../../src/console/core/endpoint.ts'
-import { changes, questions, views } from '../../src/console/worker/routes.ts'
-import { gatherTopics } from '../../src/durability/index.ts'
-import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/index.ts'
+} from '#client/admin'
+import { gatherTopics } from '#operations/doctor'
+import { AllTopics } from '../../src/operations/console/core/all-topics.ts'
+import { Cluster } from '../../src/operations/console/core/cluster.ts'
+import { bind } from '../../src/operations/console/core/endpoint.ts'
+import { changes, questions, views } from '../../src/operations/console/worker/routes.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { once } from '../harness/once.ts'
-import { freePorts } from '../harness/processes.ts'
 import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
+import { freePorts } from '../harness/processes.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const [httpPort = 0] = await freePorts(1)

@@ -1,7 +1,7 @@
 /** The console while nodes die and return, and with less than full access. */
 import assert from 'node:assert/strict'
-import { listBrokers } from '../../src/client/admin/index.ts'
-import { openQueue } from '../../src/queue/package/index.ts'
+import { listBrokers } from '#client/admin'
+import { openQueue } from '#libraries/queue/package'
 import { eventually } from '../harness/eventually.ts'
 import { PATIENCE_MS, soon, Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'

@@ -1,13 +1,10 @@
 /** Groups whose pages have something to tell: one that stands still, a stalled rebalance, a queue at work. */
-import { alterConfigs, askCoordinator } from '../../src/client/admin/index.ts'
-import { consumeAsQueue } from '../../src/client/consumer/index.ts'
-import type { Verdict } from '../../src/client/consumer/index.ts'
-import { checkError, ClusterClient, parseBootstrap } from '../../src/client/index.ts'
-import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/index.ts'
+import { nodeFetchJson, nodeIo } from '#foundation/io'
+import { ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse } from '#kafka/protocol'
+import { checkError, ClusterClient, parseBootstrap } from '#client'
+import { alterConfigs, askCoordinator } from '#client/admin'
+import { consumeAsQueue } from '#client/consumer'
+import type { Verdict } from '#client/consumer'
 import { eventually } from '../harness/eventually.ts'
 import { joinIdly } from '../harness/groups.ts'
 import { countingTopology, streamsJoin, StreamThread } from '../harness/streams.ts'

@@ -1,8 +1,8 @@
 /** The console lists the right jobs of a queue, and an action takes only the chosen row. */
 import { expect, test } from 'vitest'
-import { FinalError } from '../../src/queue/index.ts'
-import { inWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { FinalError } from '#libraries/queue'
+import { inWorld } from '../queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../queue/queue-world.fixture.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
 const DAY_MS = 86_400_000

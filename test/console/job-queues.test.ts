@@ -4,10 +4,10 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import type { Queue } from '../../src/queue/api.ts'
-import { FinalError } from '../../src/queue/index.ts'
-import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { FinalError } from '#libraries/queue'
+import type { Queue } from '../../src/libraries/queue/api.ts'
 import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
+import { QueueWorld } from '../queue/queue-world.fixture.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
 const HOUR_MS = 3_600_000

@@ -12,8 +12,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { createTopic } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
+import { checkError } from '#client'
+import { createTopic } from '#client/admin'
 import { produce, TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
 import { endAllChildren, runOk } from '../harness/processes.ts'

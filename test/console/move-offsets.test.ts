@@ -1,6 +1,6 @@
 /** The preview of a move of a group's offsets, on a simulated node. */
 import { expect, test } from 'vitest'
-import { inWorld } from '../../src/queue/queue-world.fixture.ts'
+import { inWorld } from '../queue/queue-world.fixture.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
 test(

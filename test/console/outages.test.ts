@@ -1,11 +1,11 @@
 /** What the console says of topics while nodes are down, on simulated nodes. */
 import { expect, test } from 'vitest'
-import { serviceSentence, serviceText } from '../../console/state/service.ts'
-import { createTopics } from '../../src/client/admin/index.ts'
-import { serviceOf } from '../../src/console/core/service.ts'
-import { topicOf } from '../../src/durability/facts.fixture.ts'
-import type { Sketch } from '../../src/durability/facts.fixture.ts'
-import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { createTopics } from '#client/admin'
+import { serviceSentence, serviceText } from '../../console-ui/state/service.ts'
+import { serviceOf } from '../../src/operations/console/core/service.ts'
+import { topicOf } from '../../src/operations/doctor/facts.fixture.ts'
+import type { Sketch } from '../../src/operations/doctor/facts.fixture.ts'
+import { QueueWorld } from '../queue/queue-world.fixture.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
 const ALL = [1, 2, 3]

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
 import { endAllChildren } from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { Site } from './site.ts'

@@ -1,7 +1,7 @@
 /** The pages of the job queues. */
 import assert from 'node:assert/strict'
 import { onTestFinished } from 'vitest'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
 import { soon } from './browser.ts'
 import type { Tab } from './browser.ts'
 import { securedTest as test } from './sites.fixture.ts'

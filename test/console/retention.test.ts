@@ -1,6 +1,6 @@
 /** What the console takes as a retention, and what it says would go, on a simulated node. */
 import { expect, test } from 'vitest'
-import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { QueueWorld } from '../queue/queue-world.fixture.ts'
 import { backEndOf } from './back-end.fixture.ts'
 
 test('a retention needs its unit, and its preview counts the records that would go', () => {

@@ -12,17 +12,12 @@
  */
 import assert from 'node:assert/strict'
 import type { Browser } from 'playwright-core'
-import { createAcls, setPassword } from '../../src/client/security/index.ts'
-import {
-  operations,
-  patternTypes,
-  permissionTypes,
-  resourceTypes,
-} from '../../src/security/acls/index.ts'
-import type { Acl, Operation, ResourceType } from '../../src/security/acls/index.ts'
-import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../src/security/sasl/index.ts'
-import { freePorts } from '../harness/processes.ts'
+import { operations, patternTypes, permissionTypes, resourceTypes } from '#kafka/security/acls'
+import type { Acl, Operation, ResourceType } from '#kafka/security/acls'
+import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '#kafka/security/sasl'
+import { createAcls, setPassword } from '#client/security'
 import { eventually } from '../harness/eventually.ts'
+import { freePorts } from '../harness/processes.ts'
 import { Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'
 

@@ -1,8 +1,8 @@
 /** Orders in Avro as a shop would write them, for the checks and the measurement of searching. */
+import type { ClusterClient, ProducedRecord } from '#client'
+import { writeFrame } from '#client/decoding'
+import { Producer } from '#client/producer'
 import { avroCodec } from '../../src/client/decoding/codecs/avro.ts'
-import { writeFrame } from '../../src/client/decoding/index.ts'
-import type { ClusterClient, ProducedRecord } from '../../src/client/index.ts'
-import { Producer } from '../../src/client/producer/index.ts'
 
 const SCHEMA_ID = 35
 const STATES = ['NEW', 'PAID', 'SHIPPED']

@@ -1,16 +1,16 @@
 /** A running cluster with HTTP ports. kafkajs writes its records, because it shares no code with the console. */
 import kafkajs from 'kafkajs'
 import type { Admin, Kafka, Message, Producer } from 'kafkajs'
-import { checkError } from '../../src/client/index.ts'
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { commitOffsets, outsider, partitionsOf } from '../../src/client/offsets/index.ts'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
+import { askCoordinator } from '#client/admin'
+import { commitOffsets, outsider, partitionsOf } from '#client/offsets'
+import type { Settings } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
-import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { freePorts } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
+import { freePorts } from '../harness/processes.ts'
 
 export class Site {
   readonly cluster: HighwaterCluster

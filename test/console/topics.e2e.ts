@@ -1,9 +1,9 @@
 /** Creating, growing, purging and deleting topics, and sorting tables. */
 import assert from 'node:assert/strict'
 import { pathToFileURL } from 'node:url'
-import { createTopic, deleteTopics, describeConfigs } from '../../src/client/admin/index.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+import { createTopic, deleteTopics, describeConfigs } from '#client/admin'
 import { eventually } from '../harness/eventually.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { soon, Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'
 import { securedTest as test } from './sites.fixture.ts'

@@ -6,7 +6,9 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'vitest'
 
-import { partitionName, present } from '../../src/base/index.ts'
+import { partitionName, present } from '#foundation/base'
+import { nodeIo } from '#foundation/io'
+import { formatDirectories, readIdentity } from '#broker/quorum'
 import {
   alterConfigs,
   createTopic,
@@ -16,18 +18,16 @@ import {
   findThrottles,
   listBrokers,
   listReassignments,
-} from '../../src/client/admin/index.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import { formatDirectories, readIdentity } from '../../src/quorum/index.ts'
+} from '#client/admin'
 import type { Settings } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { byDepth } from '../harness/depth.ts'
-import { Child, temporaryFolder } from '../harness/processes.ts'
-import { longTimeouts } from '../harness/long-timeouts.ts'
 import { eventually } from '../harness/eventually.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
+import { Child, temporaryFolder } from '../harness/processes.ts'
 
 const LEAVING = 4
 const PATIENCE_MS = 180_000

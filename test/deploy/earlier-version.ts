@@ -2,13 +2,14 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
+import { CLUSTER_ID } from '../harness/test-world.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterOptions } from '../harness/cluster.ts'
 import { INSTALL_TIMEOUT_MS } from '../harness/install.ts'
 import { cachedFolder } from '../harness/shared-folders.ts'
 import type { Installed } from '../harness/install.ts'
 import { freePorts, hasProgram, run, runOk, temporaryFolder } from '../harness/processes.ts'
+import { commandSourceIn } from '../harness/checkouts.ts'
 
 /** The release from which nodes and programs upgrade one by one. */
 export const LAST_RELEASE = 'b41ef8a2'
@@ -45,7 +46,7 @@ export async function installCommit(commit: string): Promise<Installed> {
     const flags = ['--ignore-scripts', '--no-audit', '--no-fund']
     await runOk('npm', ['install', ...flags], { cwd, timeoutMs: INSTALL_TIMEOUT_MS })
   })
-  return { command: [join(folder, 'src', 'cli', 'main.ts')] }
+  return { command: [commandSourceIn(folder)] }
 }
 
 function dropDevelopmentTools(file: string): void {

@@ -6,8 +6,8 @@
  */
 import { once } from 'node:events'
 
-import { openQueue } from '../../src/queue/package/index.ts'
-import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { openQueue } from '#libraries/queue/package'
+import { openStateMachine } from '#libraries/replicated-log/package'
 import { Repeater } from './workload.ts'
 
 const [name = '', module = ''] = process.argv.slice(2)

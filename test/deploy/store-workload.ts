@@ -9,14 +9,14 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 
-import * as current from '../../src/replicated/package/index.ts'
+import * as current from '#libraries/replicated-log/package'
 import type {
   LogEvent,
   Outbox,
   OutboxOptions,
   Store,
   StoreOptions,
-} from '../../src/replicated/package/index.ts'
+} from '#libraries/replicated-log/package'
 import { eventually } from '../harness/eventually.ts'
 import { PATIENCE_MS, Repeater } from './workload.ts'
 import type { Workload } from './workload.ts'

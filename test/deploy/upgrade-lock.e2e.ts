@@ -10,7 +10,7 @@ const START_TIMEOUT_MS = 120_000
 
 test('the last release and this version keep each other out of a data directory', async () => {
   const [earlier = ''] = await required(installCommit(LAST_RELEASE))
-  const current = join(projectRoot, 'src', 'cli', 'main.ts')
+  const current = join(projectRoot, 'src', 'app', 'cli', 'main.ts')
   const data = temporaryFolder('lock')
   const start = async (program: string): Promise<string[]> => {
     const [port] = await freePorts(1)

@@ -8,19 +8,14 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'vitest'
 
-import {
-  healthOf,
-  lookAtCluster,
-  minInsyncReplicas,
-  problemsOf,
-} from '../../src/client/admin/index.ts'
+import { healthOf, lookAtCluster, minInsyncReplicas, problemsOf } from '#client/admin'
 import { TestClient } from '../harness/client.ts'
 import type { ClusterNode, HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { byDepth, firstSeed } from '../harness/depth.ts'
+import { eventually } from '../harness/eventually.ts'
 import { required } from '../harness/install.ts'
 import { projectRoot } from '../harness/processes.ts'
-import { eventually } from '../harness/eventually.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { runRounds } from '../soak/rounds.ts'

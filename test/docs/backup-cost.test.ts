@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-import { HOUR_MS, MINUTE_MS, Rig } from '../../src/archive/archiver/model.fixture.ts'
+import { HOUR_MS, MINUTE_MS, Rig } from '../../src/storage/archive/archiver/model.fixture.ts'
 import { projectRoot } from '../harness/processes.ts'
 
 const WEEK_MS = 7 * 24 * HOUR_MS

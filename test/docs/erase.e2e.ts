@@ -1,7 +1,7 @@
 /** Follows the page on erasing, and searches every file of its three nodes and its embedded log. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { realDisk } from '../../src/log/logs.fixture.ts'
+import { realDisk } from '../../src/storage/log/logs.fixture.ts'
 import { filesWith } from '../harness/traces.ts'
 import { follow } from './follow.ts'
 import { stepsOfPage } from './pages.ts'

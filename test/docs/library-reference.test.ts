@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import {
   ENTRY_POINTS,
   pageNameOf,

@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 import manifest from '../../package.json' with { type: 'json' }
-import { manualPage } from '../../src/base/index.ts'
+import { manualPage } from '#foundation/base'
 import { ENTRY_POINTS, pageNameOf } from '../../tools/reference/libraries/libraries.ts'
 import { referencePages } from '../../tools/reference/reference.ts'
 import { productSources } from '../../tools/reference/sources.ts'
-import { projectRoot } from '../harness/processes.ts'
 import { brokenLinks, brokenPointers, linksOf } from '../harness/links.ts'
+import { projectRoot } from '../harness/processes.ts'
 
 const read = (path: string): string => readFileSync(join(projectRoot, path), 'utf8')
 const find = (patterns: string[]): string[] =>
@@ -18,7 +18,7 @@ const find = (patterns: string[]): string[] =>
 const pages = find([
   '*.md',
   'site/search/*.md',
-  '{bench,console,deploy,docs,examples,sim,src,test}/**/*.md',
+  '{bench,console-ui,deploy,docs,examples,sim,src,test}/**/*.md',
 ])
 
 for (const page of referencePages()) {
@@ -61,7 +61,7 @@ test('a message names a page only through manualPage, which knows where the manu
 })
 
 test('every page that a comment names exists', () => {
-  const missing = find(['{bench,console,examples,sim,src,test,tools}/**/*.{ts,tsx,js}']).flatMap(
+  const missing = find(['{bench,console-ui,examples,sim,src,test,tools}/**/*.{ts,tsx,js}']).flatMap(
     (source) =>
       Array.from(read(source).matchAll(/(?<![\w/])docs\/[\w/-]+\.md/g), ([page]) => page)
         .filter((page) => !pages.includes(page))

@@ -35,8 +35,8 @@ test.for([
 })
 
 test('no page, message, example or script has such a command', () => {
-  const modules = '{.github,bench,bin,console,docs,examples,sim,src,test,tools}'
-  const patterns = ['*.{md,json}', '.ci/*', `${modules}/**/*.{md,ts,tsx,js,cjs,html,yml}`]
+  const directories = '{.github,bench,bin,console-ui,docs,examples,sim,src,test,tools}'
+  const patterns = ['*.{md,json}', '.ci/*', `${directories}/**/*.{md,ts,tsx,js,cjs,html,yml}`]
   const exclude = ['**/node_modules', 'test/docs/our-name.test.ts']
   const files = globSync(patterns, { cwd: projectRoot, exclude })
   const found = files.flatMap((file) => {

@@ -15,7 +15,7 @@ test('the example of docs/reference/protocol.md prints what the page shows', asy
   onTestFinished(async () => {
     await kafka.close()
   })
-  const sources = pathToFileURL(join(projectRoot, 'src/protocol/index.ts')).href
+  const sources = pathToFileURL(join(projectRoot, 'src/kafka/protocol/index.ts')).href
   const { stdout } = await runOk(process.execPath, ['--input-type=module'], {
     stdin: block('js').replace("'highwater/protocol'", JSON.stringify(sources)),
     env: { KAFKA_BOOTSTRAP: kafka.bootstrap },

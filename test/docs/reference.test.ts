@@ -1,8 +1,8 @@
 /** The generators of the reference refuse what they cannot read, so that no page misses it. */
 import { describe, expect, test } from 'vitest'
 
-import { metricsLines } from '../../src/http/metrics-text.ts'
-import { MetricRegistry } from '../../src/io/index.ts'
+import { MetricRegistry } from '#foundation/io'
+import { metricsLines } from '../../src/broker/http/metrics-text.ts'
 import { logCallsIn } from '../../tools/reference/log-calls.ts'
 import { interfacesIn } from '../../tools/reference/pages/http.ts'
 import { metricsIn } from '../../tools/reference/pages/metrics.ts'

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-import { refusedKeys } from '../../src/metadata/configs/checks/foreign-keys.ts'
-import { brokerConfigNames, topicConfigNames } from '../../src/metadata/index.ts'
-import { fromEnvironment } from '../../src/node/index.ts'
+import { brokerConfigNames, topicConfigNames } from '#kafka/metadata'
+import { fromEnvironment } from '#app/node'
+import { refusedKeys } from '../../src/kafka/metadata/configs/checks/foreign-keys.ts'
 import { variablesInSources } from '../../tools/reference/settings/environment.ts'
 import { projectRoot } from '../harness/processes.ts'
 

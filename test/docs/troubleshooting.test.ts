@@ -30,7 +30,7 @@ const WITHOUT_A_ROW = 'ABORTED CLOSED EXISTS INSIDE_BATCH NOT_FORMATTED TRUNCATE
 
 test('each code of LogError that can stop a log has a row in the troubleshooting tables', () => {
   const codes = Array.from(
-    read('src/log/errors.ts').matchAll(/^ {2}\| '(\w+)'$/gm),
+    read('src/storage/log/errors.ts').matchAll(/^ {2}\| '(\w+)'$/gm),
     ([, code = '']) => code,
   )
   const symptoms = rows.map((row) => row.split(' | ')[0]).join()

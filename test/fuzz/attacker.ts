@@ -1,7 +1,7 @@
 /** One hostile connection after another: sends a round, counts the answers, sees how the connection ends. */
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import { Round } from './rounds.ts'
 import type { RoundMaker } from './rounds.ts'
 

@@ -1,7 +1,7 @@
 /** Record batches to attack with: sound ones, then broken in their header, in their records, in their compression. */
-import { crc32c, Prng, varint } from '../../src/base/index.ts'
-import { buildBatch, compress } from '../../src/records/index.ts'
-import type { Codec, RecordDraft } from '../../src/records/index.ts'
+import { crc32c, Prng, varint } from '#foundation/base'
+import { buildBatch, compress } from '#kafka/records'
+import type { Codec, RecordDraft } from '#kafka/records'
 
 export const codecs: readonly Codec[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
 const HEADER_BYTES = 61

@@ -1,5 +1,5 @@
 /** Changes of bytes that decoders stumble over: for the frames that attack a node, and for the inputs of single decoders. */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 
 /** Bytes that end varints, begin negative numbers, or mean null. */
 const BYTES = [0x00, 0x01, 0x02, 0x7f, 0x80, 0xfe, 0xff]

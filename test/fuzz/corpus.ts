@@ -1,7 +1,7 @@
 /** The frames that are mutated: requests of every served API in every version, and a few that are heavy on purpose. */
-import { apis, encodeRequest } from '../../src/protocol/index.ts'
-import type { Api } from '../../src/protocol/index.ts'
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
+import { apis, encodeRequest } from '#kafka/protocol'
+import type { Api } from '#kafka/protocol'
 import { allBombs } from './batches.ts'
 import { Drafts } from './drafts.ts'
 import type { World } from './drafts.ts'

@@ -1,6 +1,6 @@
 /** Every decoder reads its corpus, and mutants of it. `decoders.ts` tries more, and keeps what it finds. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { present, Prng } from '../../src/base/index.ts'
+import { present, Prng } from '#foundation/base'
 import { firstSeed, isLong } from '../harness/depth.ts'
 import type { ChildReport } from './decoders/child.ts'
 import { readCorpus } from './decoders/corpus.ts'

@@ -2,9 +2,9 @@
  * Requests as a client could send them, straight from the schemas: every field gets a value that the server may know (a topic that exists, a
  * group that lives) or one near it, so that what is mutated later gets past the first check and meets the handler.
  */
-import { randomUuid, unreachable, ZERO_UUID } from '../../src/base/index.ts'
-import type { Prng, Uuid } from '../../src/base/index.ts'
-import type { Field, Message, Shape, Type } from '../../src/wire/index.ts'
+import { randomUuid, unreachable, ZERO_UUID } from '#foundation/base'
+import type { Prng, Uuid } from '#foundation/base'
+import type { Field, Message, Shape, Type } from '#kafka/codec'
 
 /** Of the node that is attacked. */
 export const BROKER_ID = 1

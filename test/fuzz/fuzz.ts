@@ -1,19 +1,19 @@
 /** A node under attack by mutated frames, beside a client that does everything right. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Prng } from '../../src/base/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { Prng } from '#foundation/base'
+import type { NodeConnection } from '#kafka/rpc'
 import { attack } from './attacker.ts'
 import { hostileBatch } from './batches.ts'
-import { BROKER_ID } from './drafts.ts'
 import { makeCorpus } from './corpus.ts'
 import type { Served } from './corpus.ts'
+import { BROKER_ID } from './drafts.ts'
 import { connectTo, createTopics, GoodClient } from './good-client.ts'
 import { deleteGroups, deleteStrangeTopics } from './janitor.ts'
 import { Mutator } from './mutate.ts'
 import { RoundMaker } from './rounds.ts'
 import type { Counts } from './rounds.ts'
-import { WatchedNode } from './watched-node.ts'
 import type { Stall, WatchReport } from './watch-loop.ts'
+import { WatchedNode } from './watched-node.ts'
 
 const MIB = 1024 * 1024
 /** What may stay behind: pages that the allocator keeps, code that was compiled. */

@@ -1,6 +1,7 @@
 /** A client that does everything right, while others do not: it produces, fetches and compares, and measures how long that takes. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { nodeIo } from '../../src/io/index.ts'
+import type { Uuid } from '#foundation/base'
+import { nodeIo } from '#foundation/io'
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
@@ -11,10 +12,9 @@ import {
   MetadataResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
-import type { Uuid } from '../../src/base/index.ts'
+} from '#kafka/protocol'
+import { buildBatch, readRecords, wholeBatches } from '#kafka/records'
+import { NodeConnection } from '#kafka/rpc'
 
 const PAUSE_MS = 20
 const TIMEOUT_MS = 120_000

@@ -1,9 +1,9 @@
 /** What the costliest requests that the limits allow cost a node, one at a time: long arrays in every API, compressed bombs. */
 import { connect } from 'node:net'
-import { Prng } from '../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import { soundBatch } from './batches.ts'
-import { BROKER_ID } from './drafts.ts'
 import { makeCorpus } from './corpus.ts'
+import { BROKER_ID } from './drafts.ts'
 import { connectTo, createTopics } from './good-client.ts'
 import { fateOf } from './predict.ts'
 import type { WatchReport } from './watch-loop.ts'

@@ -1,4 +1,5 @@
 /** Takes away what mutated requests created: topics and groups are real, and would count as memory that does not come back. */
+import type { Uuid } from '#foundation/base'
 import {
   DeleteGroupsRequest,
   DeleteGroupsResponse,
@@ -8,9 +9,8 @@ import {
   ListGroupsResponse,
   MetadataRequest,
   MetadataResponse,
-} from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import type { Uuid } from '../../src/base/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 
 const TIMEOUT_MS = 120_000
 

@@ -1,5 +1,5 @@
 /** Makes a hostile frame of a sound one, cheaply: bytes are copied into place and changed there. */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import { mutateBatch } from './batches.ts'
 import { changeBytes } from './change.ts'
 import type { Corpus, SeedFrame } from './corpus.ts'

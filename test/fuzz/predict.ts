@@ -2,6 +2,8 @@
  * What must become of a frame, by reading it here: everything that can be read and is served gets an answer, everything else closes the
  * connection. So the fuzzer notices not only a crash but also a refusal of what is sound, and an answer to what is not.
  */
+import { WireError } from '#kafka/codec'
+import type { Decoded } from '#kafka/codec'
 import {
   ApiVersionsRequest,
   decodeRequest,
@@ -11,9 +13,7 @@ import {
   ShareFetchRequest,
   SyncGroupRequest,
   UnregisterBrokerRequest,
-} from '../../src/protocol/index.ts'
-import { WireError } from '../../src/wire/index.ts'
-import type { Decoded } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
 import type { Served } from './corpus.ts'
 
 /**

@@ -1,10 +1,10 @@
 /** Rounds: what one connection sends in one go, with what must come back. */
-import { fateOf, wouldEndTheTest } from './predict.ts'
-import type { Fate } from './predict.ts'
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import type { Served } from './corpus.ts'
 import { BROKER_ID } from './drafts.ts'
 import type { Mutator } from './mutate.ts'
+import { fateOf, wouldEndTheTest } from './predict.ts'
+import type { Fate } from './predict.ts'
 
 /** Frames that are answered, before one that may end the connection: new connections cost more than frames. */
 const FRAMES_MAX = 48

@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { ArchiveReader } from '../../src/archive/index.ts'
-import type { ArchivedLog } from '../../src/archive/index.ts'
-import { present } from '../../src/base/index.ts'
-import { folderStore, nodeIo } from '../../src/io/index.ts'
+import { present } from '#foundation/base'
+import { folderStore, nodeIo } from '#foundation/io'
+import { ArchiveReader } from '#storage/archive'
+import type { ArchivedLog } from '#storage/archive'
 import { eventually } from './eventually.ts'
 
 export class FolderArchive {

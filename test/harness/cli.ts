@@ -10,7 +10,7 @@ import { EventEmitter, setMaxListeners } from 'node:events'
 import realProcess from 'node:process'
 import { PassThrough, Writable } from 'node:stream'
 
-import { runProgram } from '../../src/cli/program.ts'
+import { runProgram } from '../../src/app/cli/program.ts'
 import { MAIN } from './command.ts'
 import { testSignal } from './current-test.ts'
 import { isLong } from './depth.ts'

@@ -2,12 +2,9 @@
  * The client of tests, soaks and benchmarks. {@link TestClient} follows leaders from node to node.
  * The functions send one request over one connection and never retry, so a test sees each answer.
  */
-import { present } from '../../src/base/index.ts'
-import type { Uuid } from '../../src/base/index.ts'
-import { alterConfigs, createTopic } from '../../src/client/admin/index.ts'
-import type { NewTopic } from '../../src/client/admin/index.ts'
-import { checkError, ClusterClient, parseBootstrap } from '../../src/client/index.ts'
-import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
+import { present } from '#foundation/base'
+import type { Uuid } from '#foundation/base'
+import { nodeFetchJson, nodeIo } from '#foundation/io'
 import {
   errorCodes,
   FetchRequest,
@@ -16,9 +13,12 @@ import {
   ListOffsetsResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import { buildBatch, readRecords, wholeBatches } from '#kafka/records'
+import { NodeConnection } from '#kafka/rpc'
+import { checkError, ClusterClient, parseBootstrap } from '#client'
+import { alterConfigs, createTopic } from '#client/admin'
+import type { NewTopic } from '#client/admin'
 import { eventually } from './eventually.ts'
 
 const FETCH_BYTES = 1_000_000

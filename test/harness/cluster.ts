@@ -1,9 +1,9 @@
 /** Three Highwater nodes as child processes, each broker and controller, formatted and configured as for production. */
 import { join } from 'node:path'
 
-import { planLocalCluster } from '../../src/cli/local-cluster/plan.ts'
-import { prepareLocalCluster } from '../../src/cli/local-cluster/prepare.ts'
-import type { LocalNode } from '../../src/cli/local-cluster/plan.ts'
+import { planLocalCluster } from '../../src/app/cli/local-cluster/plan.ts'
+import { prepareLocalCluster } from '../../src/app/cli/local-cluster/prepare.ts'
+import type { LocalNode } from '../../src/app/cli/local-cluster/plan.ts'
 import { MAIN } from './command.ts'
 import type { Settings } from './broker.ts'
 import { Child, freePorts, temporaryFolder } from './processes.ts'

@@ -4,7 +4,7 @@ import { projectRoot, runOk } from './processes.ts'
 import { folderOfRun } from './shared-folders.ts'
 
 /** The `highwater` command, as `npm start` runs it. */
-const MAIN_SOURCE = join(projectRoot, 'src', 'cli', 'main.ts')
+const MAIN_SOURCE = join(projectRoot, 'src', 'app', 'cli', 'main.ts')
 
 /**
  * The `highwater` command for a process of its own. A test run bundles it once, as for the package,

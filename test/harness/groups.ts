@@ -1,8 +1,5 @@
 /** Puts a group into states that real consumers pass through. */
-import type { TopicPartition } from '../../src/base/index.ts'
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
+import type { TopicPartition } from '#foundation/base'
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
@@ -10,7 +7,10 @@ import {
   ConsumerGroupHeartbeatResponse,
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
+import { askCoordinator } from '#client/admin'
 import type { ManualProducer } from './transactions.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** A node in this process on the real disk and network, for tests that need real TLS sockets. */
-import { MetricRegistry, nodeIo, samplesOf } from '../../src/io/index.ts'
-import type { Clock, Io, Telemetry } from '../../src/io/index.ts'
-import { fromCommandLine, startNode } from '../../src/node/index.ts'
+import { MetricRegistry, nodeIo, samplesOf } from '#foundation/io'
+import type { Clock, Io, Telemetry } from '#foundation/io'
+import { fromCommandLine, startNode } from '#app/node'
 import type { Settings } from './broker.ts'
 import { temporaryFolder } from './processes.ts'
 

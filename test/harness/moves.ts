@@ -1,8 +1,8 @@
 /** Reassignments of partition 0, for tests with real nodes. */
 import assert from 'node:assert/strict'
 
-import { alterReassignments, listReassignments } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
+import { checkError } from '#client'
+import { alterReassignments, listReassignments } from '#client/admin'
 import type { TestClient } from './client.ts'
 import { eventually } from './eventually.ts'
 

@@ -1,6 +1,6 @@
 /** A topic full of numbered values: what was acknowledged of each partition, and whether it is there. */
-import { createTopic } from '../../src/client/admin/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import type { NodeConnection } from '#kafka/rpc'
+import { createTopic } from '#client/admin'
 import type { Topic } from './client.ts'
 import { connectTo, consume, fetchValues, produce } from './client.ts'
 

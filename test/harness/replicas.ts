@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { lastOffsetOf, wholeBatches } from '../../src/records/index.ts'
+import { lastOffsetOf, wholeBatches } from '#kafka/records'
 
 interface ReplicaLog {
   readonly dir: string

@@ -9,11 +9,11 @@ import { createServer, request as forward } from 'node:http'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
 
-import type { ObjectStore, S3Settings, StoreSettings } from '../../src/io/index.ts'
-import { openObjectStore } from '../../src/io/node/store/open-store.ts'
+import type { ObjectStore, S3Settings, StoreSettings } from '#foundation/io'
+import { openObjectStore } from '../../src/foundation/io/node/store/open-store.ts'
+import { eventually } from './eventually.ts'
 import { installFromCondaForge, required } from './install.ts'
 import { Child, freePorts, onEnd, temporaryFolder } from './processes.ts'
-import { eventually } from './eventually.ts'
 
 /** `writer` has the permissions that archiving needs, and `reader` those of a restore. */
 export type KeyName = 'writer' | 'reader' | 'admin'

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { lockFile } from '../../src/io/node/disk/lock.ts'
+import { lockFile } from '../../src/foundation/io/node/disk/lock.ts'
 import { testSignal } from './current-test.ts'
 import { projectRoot, temporaryFolder } from './processes.ts'
 

@@ -1,12 +1,9 @@
 /** A stream thread without Kafka Streams. It sends heartbeats when told, and reads nothing. */
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
-} from '../../src/protocol/index.ts'
-import type { Decoded, Draft } from '../../src/wire/index.ts'
+import type { Decoded, Draft } from '#kafka/codec'
+import { StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse } from '#kafka/protocol'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
+import { askCoordinator } from '#client/admin'
 
 type Request = Draft<typeof StreamsGroupHeartbeatRequest>
 type Answer = Decoded<typeof StreamsGroupHeartbeatResponse>

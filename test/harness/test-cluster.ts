@@ -1,5 +1,5 @@
-import { startCluster } from '../../src/testing/index.ts'
-import type { Broker, ClusterOptions, TestCluster } from '../../src/testing/index.ts'
+import { startCluster } from '#app/testing'
+import type { Broker, ClusterOptions, TestCluster } from '#app/testing'
 import { Metrics } from './metrics.ts'
 
 /** The limit of a wait. It is long enough for a loaded machine. */

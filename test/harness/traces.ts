@@ -1,5 +1,5 @@
 /** Searches every file below a directory for a marked value. */
-import type { Disk } from '../../src/io/index.ts'
+import type { Disk } from '#foundation/io'
 import {
   BATCH_HEADER_SIZE,
   codecOf,
@@ -7,7 +7,7 @@ import {
   READ_LIMIT_BYTES,
   readBatchHeader,
   verifyBatch,
-} from '../../src/records/index.ts'
+} from '#kafka/records'
 
 export const MARK = 'ada.lovelace@erase-me.example'
 const MAGIC_POSITION = 16

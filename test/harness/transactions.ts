@@ -1,6 +1,4 @@
 /** A producer that sends each request of a transaction on command, so that a test can stop anywhere. */
-import { checkError } from '../../src/client/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
@@ -10,10 +8,12 @@ import {
   InitProducerIdResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { checkError } from '#client'
+import type { ClusterClient } from '#client'
+import { describeTransaction } from '#client/transactions'
 import { withRetries } from '../../src/client/backoff.ts'
-import { describeTransaction } from '../../src/client/transactions/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
 import type { Settings } from './broker.ts'
 import { eventually } from './eventually.ts'
 

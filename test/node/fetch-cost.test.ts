@@ -2,18 +2,18 @@
 import { connect } from 'node:net'
 import { promiseHooks } from 'node:v8'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createTopics } from '../../src/client/admin/index.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import { LogFile } from '../../src/log/disk/log-file.ts'
+import { nodeIo } from '#foundation/io'
 import {
   encodeRequest,
   FetchRequest,
   FetchResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import { Partition } from '../../src/replication/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { Partition } from '#broker/replication'
+import { createTopics } from '#client/admin'
+import { LogFile } from '../../src/storage/log/disk/log-file.ts'
 import { connectTo } from '../harness/client.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 

@@ -6,7 +6,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { startNode } from '../../src/node/embedded/index.ts'
+import { startNode } from '#app/node/embedded'
 import { highwater } from '../harness/cli.ts'
 import { MAIN } from '../harness/command.ts'
 import { Child, freePorts, temporaryFolder } from '../harness/processes.ts'

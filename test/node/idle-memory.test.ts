@@ -1,8 +1,8 @@
 /** @module-tag long */
 import { connect } from 'node:net'
 import { expect, test } from 'vitest'
-import { Prng } from '../../src/base/index.ts'
-import { encodeRequest, MetadataRequest } from '../../src/protocol/index.ts'
+import { Prng } from '#foundation/base'
+import { encodeRequest, MetadataRequest } from '#kafka/protocol'
 import { eventually } from '../harness/eventually.ts'
 import { startOn } from '../harness/hooked-node.ts'
 

@@ -2,9 +2,9 @@
 import { connect } from 'node:net'
 import { promiseHooks } from 'node:v8'
 import { expect, onTestFinished, test } from 'vitest'
-import { createTopics } from '../../src/client/admin/index.ts'
-import { encodeRequest, ProduceRequest } from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import { encodeRequest, ProduceRequest } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { createTopics } from '#client/admin'
 import { connectTo, endOf } from '../harness/client.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 

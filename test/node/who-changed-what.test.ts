@@ -4,15 +4,15 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
-import { present, ZERO_UUID } from '../../src/base/index.ts'
-import type { NodeEvent } from '../../src/http-reports/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import type { Settings } from '../../src/node/test-world.fixture.ts'
-import * as m from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { present, ZERO_UUID } from '#foundation/base'
+import type { NodeEvent } from '#kafka/http-reports'
+import * as m from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { ask, errorsIn } from '../harness/permissions/requests.ts'
 import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { logIn } from '../harness/permissions/users.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../harness/test-world.ts'
+import type { Settings } from '../harness/test-world.ts'
 
 const HTTP = { 'http.listener': '127.0.0.1:9644' }
 const [TOPIC, BROKER, GROUP] = [2, 4, 32]

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import { byDepth, firstSeed, sample } from '../harness/depth.ts'
 import { pathWithNode } from '../harness/nodes.ts'
 import { Child, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
-import { flagsFor } from '../../src/io/node/process/idle-memory.ts'
+import { flagsFor } from '../../src/foundation/io/node/process/idle-memory.ts'
 import { byDepth } from '../harness/depth.ts'
 import { alertForStranger, checkLongBatches, CODECS, startOn } from '../harness/hooked-node.ts'
 import { installNode, installOtherRuntime, OTHER_RUNTIMES } from '../harness/nodes.ts'

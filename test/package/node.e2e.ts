@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 
-import type * as Api from '../../src/node/embedded/index.ts'
+import type * as Api from '#app/node/embedded'
 import { connectTo, produce, TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
 import { freePorts, run, temporaryFolder } from '../harness/processes.ts'

@@ -1,6 +1,6 @@
 /** A checkout on the oldest Node: each test runs some of our other tests there, in a vitest of its own. */
-import { existsSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, globSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
 import { depth, type Depth } from '../harness/depth.ts'
@@ -8,14 +8,12 @@ import { NODES, pathWithNode } from '../harness/nodes.ts'
 import { projectRoot, run } from '../harness/processes.ts'
 
 /** They use the parts of Node that differ between its versions. */
-const NEAR_NODE = ['src/io/', 'src/records/compression/']
+const NEAR_NODE = ['src/foundation/io/', 'src/kafka/records/compression/']
 /** Their simulated faults judge our own logic, not Node's. The clients' tests run their code. */
-const SIMULATED_MODULES = ['log', 'machine', 'store', 'embedded', 'node', 'quorum', 'replication']
-const OTHER_MODULES = readdirSync(join(projectRoot, 'src'))
-  .filter(
-    (module) => module !== 'README.md' && module !== 'io' && !SIMULATED_MODULES.includes(module),
-  )
-  .map((module) => `src/${module}/`)
+const SIMULATED = /\/(io|log|state-machine|store|embedded-log|node|quorum|replication)\/$/
+const OTHER_MODULES = globSync(['src/client/index.ts', 'src/*/*/index.ts'], { cwd: projectRoot })
+  .map((index) => `${dirname(index)}/`)
+  .filter((directory) => !SIMULATED.test(directory))
 
 /** The test's own timeout comes first. */
 const RUN_TIMEOUT_MS = 3_600_000

@@ -11,8 +11,8 @@ import {
   uuidFromBytes,
   uuidToBytes,
   ZERO_UUID,
-} from '../../src/base/index.ts'
-import type { Field, Message, Shape, Type } from '../../src/wire/index.ts'
+} from '#foundation/base'
+import type { Field, Message, Shape, Type } from '#kafka/codec'
 
 export type AnyMessage = Message<unknown, unknown>
 type Struct = Readonly<Record<string, unknown>>

@@ -8,11 +8,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { INT32_MIN, ZERO_UUID } from '../../src/base/index.ts'
-import * as admin from '../../src/client/admin/index.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import { fromCommandLine, StartGivenUp, startNode } from '../../src/node/index.ts'
-import type { RunningNode } from '../../src/node/index.ts'
+import { INT32_MIN, ZERO_UUID } from '#foundation/base'
+import { nodeIo } from '#foundation/io'
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -45,10 +42,13 @@ import {
   MetadataResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { BatchOptions } from '../../src/records/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { BatchOptions } from '#kafka/records'
+import { NodeConnection } from '#kafka/rpc'
+import * as admin from '#client/admin'
+import { fromCommandLine, StartGivenUp, startNode } from '#app/node'
+import type { RunningNode } from '#app/node'
 import { TestClient } from '../harness/client.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 import { ManualProducer } from '../harness/transactions.ts'

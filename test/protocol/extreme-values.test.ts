@@ -1,9 +1,9 @@
 /** Requests that once ended a node, or got no answer. `sim/requests` looks for more. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { INT32_MAX } from '../../src/base/index.ts'
-import { ShareWindow } from '../../src/partition-leader/share/window.ts'
-import * as kafka from '../../src/protocol/index.ts'
-import type { Message } from '../../src/wire/index.ts'
+import { INT32_MAX } from '#foundation/base'
+import type { Message } from '#kafka/codec'
+import * as kafka from '#kafka/protocol'
+import { ShareWindow } from '../../src/broker/partition-leader/share/window.ts'
 import { GROUP, Queue } from './queue.fixture.ts'
 
 const { INVALID_REQUEST, GROUP_ID_NOT_FOUND } = kafka.errorCodes

@@ -4,11 +4,11 @@
  * @module-tag ci
  */
 import { describe, expect, it, vi } from 'vitest'
-import { present } from '../../src/base/index.ts'
-import { deleteRecords } from '../../src/client/admin/index.ts'
-import { PartitionHistories } from '../../src/partition-leader/histories.ts'
-import { PeerCalls } from '../../src/partition-leader/peer-calls.ts'
-import * as kafka from '../../src/protocol/index.ts'
+import { present } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
+import { deleteRecords } from '#client/admin'
+import { PartitionHistories } from '../../src/broker/partition-leader/histories.ts'
+import { PeerCalls } from '../../src/broker/partition-leader/peer-calls.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 import { ACCEPT, GROUP, Queue, REJECT, RELEASE } from './queue.fixture.ts'
 

@@ -1,15 +1,15 @@
 /** Properties that hold for every message in every version. A quick run takes the first and the last. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { Reader, WireError, Writer } from '#kafka/codec'
+import type { Steps } from '#kafka/codec'
 import {
   apis,
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
   RequestHeader,
   ResponseHeader,
-} from '../../src/protocol/index.ts'
-import { Reader, WireError, Writer } from '../../src/wire/index.ts'
-import type { Steps } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
 import { byDepth, firstSeed, sample } from '../harness/depth.ts'
 import { arbitraryMessage, arbitraryTags, encodeByTwin } from './arbitrary.fixture.ts'
 import type { AnyMessage } from './arbitrary.fixture.ts'

@@ -1,8 +1,8 @@
 /** What a node logs of a client that it cannot serve. */
 import { expect, test } from 'vitest'
 
-import { ZERO_UUID } from '../../src/base/index.ts'
-import * as m from '../../src/protocol/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import * as m from '#kafka/protocol'
 import { ask } from '../harness/permissions/requests.ts'
 import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { RawClient } from '../harness/sasl/raw-client.ts'

@@ -1,13 +1,13 @@
 /** The APIs that only Highwater has: who hears of them, and who may use them. */
 import { expect, test } from 'vitest'
-import { ZERO_UUID } from '../../src/base/index.ts'
-import { errorName } from '../../src/protocol/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import { errorName } from '#kafka/protocol'
 import {
   highwaterApis,
   RestoreAppendRequest,
   RestoreAppendResponse,
-} from '../../src/protocol/extensions/index.ts'
-import type { NodeConnection, RpcError } from '../../src/rpc/index.ts'
+} from '#kafka/protocol/extensions'
+import type { NodeConnection, RpcError } from '#kafka/rpc'
 import { ask, errorsIn, grant, valuesIn } from '../harness/permissions/requests.ts'
 import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 
@@ -47,7 +47,7 @@ const CASES = {
   ProbeDisks: { request: {}, needs: 'CLUSTER_ACTION CLUSTER', answers: [REFUSED, ''] },
   AppendAtEnd: {
     request: { topicId: ZERO_UUID, partitionIndex: 0, offset: -1, lastEpoch: -1, batch: null },
-    // This right is not enough: src/replicated/access.test.ts has those on the topic.
+    // This right is not enough: test/replicated-log/access.test.ts has those on the topic.
     needs: 'CLUSTER_ACTION CLUSTER',
     answers: ['TOPIC_AUTHORIZATION_FAILED', 'TOPIC_AUTHORIZATION_FAILED'],
   },

@@ -2,11 +2,9 @@
  * Nodes on the simulated world with the topic `jobs` and the share group `workers`, and members
  * that send each request on command. No group coordinator takes part: ShareFetch asks none.
  */
-import { present } from '../../src/base/index.ts'
-import type { Uuid } from '../../src/base/index.ts'
-import { alterConfigs, createTopics, updateFeatures } from '../../src/client/admin/index.ts'
-import type { ConfigKind } from '../../src/client/admin/index.ts'
-import { ClusterClient, parseBootstrap } from '../../src/client/index.ts'
+import { present } from '#foundation/base'
+import type { Uuid } from '#foundation/base'
+import type { Decoded, Draft } from '#kafka/codec'
 import {
   errorName,
   FetchRequest,
@@ -23,11 +21,13 @@ import {
   ShareAcknowledgeResponse,
   ShareFetchRequest,
   ShareFetchResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
-import type { RecordDraft, RecordView } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import type { Decoded, Draft } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
+import { buildBatch, readRecords, wholeBatches } from '#kafka/records'
+import type { RecordDraft, RecordView } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
+import { ClusterClient, parseBootstrap } from '#client'
+import { alterConfigs, createTopics, updateFeatures } from '#client/admin'
+import type { ConfigKind } from '#client/admin'
 import type { Settings } from '../harness/broker.ts'
 import { SecuredWorld } from '../harness/permissions/secured-world.ts'
 import { ManualProducer } from '../harness/transactions.ts'

@@ -1,10 +1,10 @@
 /** `refuse` of every API, in every version. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { apis, errorCodes, ProduceApi } from '../../src/protocol/index.ts'
-import type { Api } from '../../src/protocol/index.ts'
-import { Reader } from '../../src/wire/index.ts'
-import type { Shape, Type } from '../../src/wire/index.ts'
+import { Reader } from '#kafka/codec'
+import type { Shape, Type } from '#kafka/codec'
+import { apis, errorCodes, ProduceApi } from '#kafka/protocol'
+import type { Api } from '#kafka/protocol'
 import { byDepth } from '../harness/depth.ts'
 import { arbitraryMessage } from './arbitrary.fixture.ts'
 

@@ -1,7 +1,5 @@
 /** @module-tag ci */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
-import { ReadCache } from '../../src/log/index.ts'
 import {
   AlterConfigsRequest,
   AlterConfigsResponse,
@@ -12,7 +10,9 @@ import {
   IncrementalAlterConfigsResponse,
   WriteShareGroupStateRequest,
   WriteShareGroupStateResponse,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
+import { ReadCache } from '#storage/log'
+import { deleteRecords, updateFeatures } from '#client/admin'
 import { ask } from '../harness/permissions/requests.ts'
 import { ACCEPT, GAP, GROUP, Queue, REJECT, RELEASE, RENEW } from './queue.fixture.ts'
 

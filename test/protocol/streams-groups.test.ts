@@ -1,8 +1,9 @@
 /** What a broker does around the coordinator of a streams group: gate, permissions, internal topics, backup. */
 import { expect, test } from 'vitest'
-import { ArchiveReader } from '../../src/archive/index.ts'
-import { restoreNode } from '../../src/backup/restore/index.ts'
-import { restoreTopics } from '../../src/backup/topic/index.ts'
+import { SimStore } from '#foundation/simulated'
+import { ArchiveReader } from '#storage/archive'
+import { loadGroupKinds } from '#broker/coordinators/groups'
+import { ClusterClient } from '#client'
 import {
   alterConfigs,
   committedOffsets,
@@ -11,21 +12,20 @@ import {
   describeGroup,
   setGroupOffsets,
   updateFeatures,
-} from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { loadGroupKinds } from '../../src/coordinators/groups/index.ts'
-import { readRestoreNode } from '../../src/node/index.ts'
-import { sourceOf } from '../../src/node/test-world.fixture.ts'
-import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { SimStore } from '../../src/world/index.ts'
+} from '#client/admin'
+import { restoreNode } from '#operations/backup/restore'
+import { restoreTopics } from '#operations/backup/topic'
+import { readRestoreNode } from '#app/node'
 import type { Settings } from '../harness/broker.ts'
 import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { countingTopology, promptStreams, streamsJoin, StreamThread } from '../harness/streams.ts'
+import { sourceOf } from '../harness/test-world.ts'
+import { QueueWorld } from '../queue/queue-world.fixture.ts'
 
 // Simulated time would pass while a node imports these.
 await loadGroupKinds()
-await import('../../src/backup/service/archiving.ts')
-await import('../../src/backup/service/index.ts')
+await import('../../src/operations/backup/service/archiving.ts')
+await import('#operations/backup/service')
 
 const TOPOLOGY = countingTopology('topic', ['topic'])
 

@@ -1,10 +1,10 @@
 /** Produce requests whose batches are with other threads. Here the test decides when a job ends. */
 import { expect, test } from 'vitest'
-import type { Io } from '../../src/io/index.ts'
-import { errorCodes, ProduceRequest } from '../../src/protocol/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
-import type { Codec } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import type { Io } from '#foundation/io'
+import { errorCodes, ProduceRequest } from '#kafka/protocol'
+import { buildBatch, readRecords, wholeBatches } from '#kafka/records'
+import type { Codec } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
 import { ask, errorsIn, grant, requestOf, valuesIn } from '../harness/permissions/requests.ts'
 import { Scene, throttleOf } from '../quotas/scene.fixture.ts'
 

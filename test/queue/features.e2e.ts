@@ -1,6 +1,6 @@
 /**
  * Custom job ids, schedules, cancelling, pausing, outages and the limits of a worker, on a real
- * broker and in real time. It exists for `TEST_BROKER=apache`: the short forms are in src/queue, on
+ * broker and in real time. It exists for `TEST_BROKER=apache`: the short forms are in src/libraries/queue, on
  * the simulated world.
  *
  * @module-tag long
@@ -8,12 +8,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 
-import { alterConfigs } from '../../src/client/admin/index.ts'
+import { nodeClientIo } from '#foundation/io'
+import { alterConfigs } from '#client/admin'
+import { TEST_CLOCK } from '#client/options'
+import { deleteQueue, FinalError, RetryError } from '#libraries/queue/package'
+import type { Job, Queue, QueueOptions } from '#libraries/queue/package'
 import { commitOffsets, outsider } from '../../src/client/offsets/commit.ts'
-import { TEST_CLOCK } from '../../src/client/options/index.ts'
-import { nodeClientIo } from '../../src/io/index.ts'
-import { deleteQueue, FinalError, RetryError } from '../../src/queue/package/index.ts'
-import type { Job, Queue, QueueOptions } from '../../src/queue/package/index.ts'
 import { testsApache } from '../harness/broker.ts'
 import { highwater } from '../harness/cli.ts'
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { alterConfigs, describeTopicConfigs } from '../../src/client/admin/index.ts'
-import { openQueue } from '../../src/queue/package/index.ts'
+import { alterConfigs, describeTopicConfigs } from '#client/admin'
+import { openQueue } from '#libraries/queue/package'
 import { testsApache } from '../harness/broker.ts'
 import { Scene } from './scene.fixture.ts'
 

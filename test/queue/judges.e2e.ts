@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 
-import type { Job } from '../../src/queue/package/index.ts'
+import type { Job } from '#libraries/queue/package'
 import { kafkaJars, startJavaTool } from '../harness/apache.ts'
 import { byDepth } from '../harness/depth.ts'
 import {

@@ -4,14 +4,14 @@ import { context, metrics, propagation, SpanKind, SpanStatusCode, trace } from '
 import type { Attributes, Link, SpanContext, SpanStatus } from '@opentelemetry/api'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 
-import { hostInstrumentation, sleep } from '../../src/io/index.ts'
-import * as embedded from '../../src/embedded/index.ts'
-import { FinalError } from '../../src/queue/index.ts'
-import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
-import * as replicated from '../../src/replicated/package/index.ts'
+import { hostInstrumentation, sleep } from '#foundation/io'
+import * as embedded from '#libraries/embedded-log'
+import { FinalError } from '#libraries/queue'
+import * as replicated from '#libraries/replicated-log/package'
 import { installOpenTelemetry } from '../harness/opentelemetry.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
+import { failureOf, inWorld } from './queue-world.fixture.ts'
 
 interface EndedSpan {
   name: string

@@ -1,8 +1,8 @@
 /** With `TEST_BROKER=apache`, this shows that the evidence for an owner holds on Apache Kafka. */
 import kafkajs from 'kafkajs'
 import { expect, test, vi } from 'vitest'
-import { describeTopicConfigs, listOwners } from '../../src/client/admin/index.ts'
-import { openLog } from '../../src/replicated/package/index.ts'
+import { describeTopicConfigs, listOwners } from '#client/admin'
+import { openLog } from '#libraries/replicated-log/package'
 import { expectOwnersIntact, fillOwners } from '../cli/owners.fixture.ts'
 import { testsApache } from '../harness/broker.ts'
 import { callHere } from '../harness/cli.ts'

@@ -13,11 +13,11 @@ import {
   listOwners,
   ownerOfTopic,
   setGroupOffsets,
-} from '../../src/client/admin/index.ts'
-import { Producer } from '../../src/client/producer/index.ts'
-import { inWorld } from '../../src/queue/queue-world.fixture.ts'
-import { ReplicatedLog } from '../../src/replicated/index.ts'
+} from '#client/admin'
+import { Producer } from '#client/producer'
+import { ReplicatedLog } from '#libraries/replicated-log'
 import { ask, grant } from '../harness/permissions/requests.ts'
+import { inWorld } from './queue-world.fixture.ts'
 
 const LITERAL = 3
 

@@ -1,9 +1,9 @@
 /** The queue and the replicated log on Apache Kafka with the policy of a managed service. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
-import type { Declaration } from '../../src/queue/index.ts'
-import { openQueue } from '../../src/queue/package/index.ts'
-import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { createTopic } from '#client/admin'
+import type { Declaration } from '#libraries/queue'
+import { openQueue } from '#libraries/queue/package'
+import { openStateMachine } from '#libraries/replicated-log/package'
 import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import {

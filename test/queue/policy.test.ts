@@ -1,12 +1,12 @@
 /** The queue and the replicated log under a policy for new topics. `policy.e2e.ts` has a real one. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { deleteTopics, describeTopicConfigs } from '../../src/client/admin/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import { CreateTopicsRequest, errorCodes } from '../../src/protocol/index.ts'
-import { declareQueue, deleteQueue, layoutOf, topicsOf } from '../../src/queue/index.ts'
-import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { ReplicatedLog } from '../../src/replicated/log.ts'
+import { CreateTopicsRequest, errorCodes } from '#kafka/protocol'
+import { ClusterClient } from '#client'
+import { deleteTopics, describeTopicConfigs } from '#client/admin'
+import { declareQueue, deleteQueue, layoutOf, topicsOf } from '#libraries/queue'
+import { ReplicatedLog } from '../../src/libraries/replicated-log/log.ts'
+import { failureOf, inWorld } from './queue-world.fixture.ts'
+import type { QueueWorld } from './queue-world.fixture.ts'
 
 type Settings = Readonly<Record<string, string | undefined>>
 type Send = (this: ClusterClient, ...args: unknown[]) => Promise<unknown>

@@ -7,17 +7,17 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, expect } from 'vitest'
 import type { TestContext } from 'vitest'
 
-import { groupOffsets } from '../../src/client/admin/index.ts'
-import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
-import type { LogEnds } from '../../src/client/offsets/index.ts'
-import { openQueue } from '../../src/queue/package/index.ts'
+import { groupOffsets } from '#client/admin'
+import { listStartAndEndOffsets, partitionsOf } from '#client/offsets'
+import type { LogEnds } from '#client/offsets'
+import { openQueue } from '#libraries/queue/package'
 import type {
   DeadLetter,
   Queue,
   QueueError,
   QueueOptions,
   WorkOptions,
-} from '../../src/queue/package/index.ts'
+} from '#libraries/queue/package'
 import { newCluster } from '../apache/brokers.ts'
 import type { MortalBroker } from '../apache/brokers.ts'
 import { nodeOf, restart } from '../apache/cluster/nodes.ts'

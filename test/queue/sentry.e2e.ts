@@ -18,8 +18,8 @@ Sentry.init({
   enableOpenTelemetrySetup: true,
   defaultIntegrations: false,
 })
-const { startCluster } = await import(sources + '/testing/index.ts')
-const { openQueue } = await import(sources + '/queue/package/index.ts')
+const { startCluster } = await import(sources + '/app/testing/index.ts')
+const { openQueue } = await import(sources + '/libraries/queue/package/index.ts')
 const kafka = await startCluster({ brokers: 1, existing: false, timeoutMs: 120_000 })
 const polls = await openQueue('polls', kafka.settingsFor('queue'))
 const traces = {}

@@ -4,14 +4,12 @@
  * @module-tag ci
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { alterConfigs, createTopic } from '../../src/client/admin/index.ts'
-import { setPassword } from '../../src/client/security/index.ts'
-import { patternTypes } from '../../src/metadata/index.ts'
-import type { JobQueue, QueueError, QueueOptions } from '../../src/queue/index.ts'
-import { openQueue } from '../../src/queue/package/index.ts'
-import { failureOf, inWorld, lettersOf, USERS_PORT } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../src/security/sasl/index.ts'
+import { patternTypes } from '#kafka/metadata'
+import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '#kafka/security/sasl'
+import { alterConfigs, createTopic } from '#client/admin'
+import { setPassword } from '#client/security'
+import type { JobQueue, QueueError, QueueOptions } from '#libraries/queue'
+import { openQueue } from '#libraries/queue/package'
 import { singleNodeSettings } from '../harness/broker.ts'
 import { TestClient } from '../harness/client.ts'
 import { byDepth, sample } from '../harness/depth.ts'
@@ -20,6 +18,8 @@ import { startInProcess } from '../harness/in-process-node.ts'
 import type { InProcessNode } from '../harness/in-process-node.ts'
 import { ask, errorsIn, grant } from '../harness/permissions/requests.ts'
 import { issue, makeCa, storeFiles } from '../harness/tls/pki.ts'
+import { failureOf, inWorld, lettersOf, USERS_PORT } from './queue-world.fixture.ts'
+import type { QueueWorld } from './queue-world.fixture.ts'
 
 const KEPT = { 'retention.ms': '-1' }
 

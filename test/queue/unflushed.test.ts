@@ -1,11 +1,11 @@
 /** The libraries on a cluster that acknowledges before it flushes, and that they may not change. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { describeTopicConfigs } from '../../src/client/admin/index.ts'
-import { DescribeConfigsRequest } from '../../src/protocol/index.ts'
-import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
-import { openReplicatedStore, ReplicatedMachine } from '../../src/replicated/index.ts'
-import { LIST } from '../../src/replicated/log-world.fixture.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+import { DescribeConfigsRequest } from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
+import { describeTopicConfigs } from '#client/admin'
+import { openReplicatedStore, ReplicatedMachine } from '#libraries/replicated-log'
+import { LIST } from '../replicated-log/log-world.fixture.ts'
+import { failureOf, inWorld } from './queue-world.fixture.ts'
 
 interface Described {
   results: Array<{ resourceName: string; configs: Array<{ name: string }> }>

@@ -6,10 +6,14 @@ import { pathToFileURL } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
 
-import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
-import * as embedded from '../../src/embedded/index.ts'
-import * as replicated from '../../src/replicated/package/index.ts'
-import { SNAPSHOT_STORIES } from '../../src/replicated/snapshot-suite.fixture.ts'
+import * as embedded from '#libraries/embedded-log'
+import { restoreLog, startBackup } from '#libraries/log-backup'
+import * as replicated from '#libraries/replicated-log/package'
+import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
+import { highwater } from '../harness/cli.ts'
+import { required } from '../harness/install.ts'
+import { temporaryFolder } from '../harness/processes.ts'
+import { SNAPSHOT_STORIES } from '../replicated-log/snapshot-suite.fixture.ts'
 import {
   expectRefusal,
   payUpTo,
@@ -19,12 +23,8 @@ import {
   V1,
   V2,
   VERSION_STORIES,
-} from '../../src/replicated/versions-suite.fixture.ts'
-import type { VersionsSetup } from '../../src/replicated/versions-suite.fixture.ts'
-import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
-import { highwater } from '../harness/cli.ts'
-import { required } from '../harness/install.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+} from '../replicated-log/versions-suite.fixture.ts'
+import type { VersionsSetup } from '../replicated-log/versions-suite.fixture.ts'
 import { sharedBroker } from './scene.fixture.ts'
 
 const ENTRIES = { embedded: 'embedded/index.ts', replicated: 'replicated/package/index.ts' }

@@ -4,14 +4,14 @@
  * @module-tag ci
  */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { createTopic, deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
-import { patternTypes } from '../../src/metadata/index.ts'
-import { errorCodes, UpdateFeaturesRequest } from '../../src/protocol/index.ts'
-import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { ReplicatedLog } from '../../src/replicated/log.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
+import { patternTypes } from '#kafka/metadata'
+import { errorCodes, UpdateFeaturesRequest } from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
+import { createTopic, deleteRecords, updateFeatures } from '#client/admin'
+import { ReplicatedLog } from '../../src/libraries/replicated-log/log.ts'
 import { ask, grant } from '../harness/permissions/requests.ts'
+import { failureOf, inWorld } from './queue-world.fixture.ts'
+import type { QueueWorld } from './queue-world.fixture.ts'
 
 function processWarnings(): string[] {
   const warnings: string[] = []

@@ -1,7 +1,7 @@
 /** Starts worker-program.ts, and reads what it prints. */
 import { join } from 'node:path'
 
-import type { WorkOptions } from '../../src/queue/package/index.ts'
+import type { WorkOptions } from '#libraries/queue/package'
 import { Child } from '../harness/processes.ts'
 import type { Ended } from '../harness/processes.ts'
 

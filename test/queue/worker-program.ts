@@ -2,8 +2,8 @@
 import { writeSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { openQueue } from '../../src/queue/package/index.ts'
-import type { Job, QueueError, WorkOptions } from '../../src/queue/package/index.ts'
+import { openQueue } from '#libraries/queue/package'
+import type { Job, QueueError, WorkOptions } from '#libraries/queue/package'
 import type { Order } from './worker-process.fixture.ts'
 
 const [brokers = '', name = '', options = ''] = process.argv.slice(2)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { configResourceTypes } from '../../src/metadata/index.ts'
+import { configResourceTypes } from '#kafka/metadata'
 import { inScene } from './scene.fixture.ts'
 import type { Scene } from './scene.fixture.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { valuesInResponseOrder } from '../../src/security/quotas/index.ts'
+import { valuesInResponseOrder } from '#kafka/security/quotas'
 import { ask, valuesIn } from '../harness/permissions/requests.ts'
 import { inScene } from './scene.fixture.ts'
 

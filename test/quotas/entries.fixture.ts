@@ -1,7 +1,7 @@
-import { alterClientQuotas } from '../../src/controller/cluster/client-quotas.ts'
-import { clusterOf } from '../../src/controller/images.fixture.ts'
-import { applyRecords, BrokerSettings } from '../../src/metadata/index.ts'
-import { QuotaManager } from '../../src/security/quotas/index.ts'
+import { applyRecords, BrokerSettings } from '#kafka/metadata'
+import { QuotaManager } from '#kafka/security/quotas'
+import { alterClientQuotas } from '../../src/broker/controller/cluster/client-quotas.ts'
+import { clusterOf } from '../../src/broker/controller/images.fixture.ts'
 
 /** Names by entity type; null is the default. */
 export type Names = Readonly<Record<string, string | null>>

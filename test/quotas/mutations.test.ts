@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { errorCodes } from '../../src/protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
 import { ask, errorsIn } from '../harness/permissions/requests.ts'
 import { inScene, throttleOf } from './scene.fixture.ts'
 

@@ -1,11 +1,11 @@
 /** What the simulator cannot show: the command, and delays on real sockets. */
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
+import { nodeClock } from '#foundation/io'
 import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
-import { admits, startSsl } from '../security/tls/nodes.fixture.ts'
 import { isAnswered } from '../harness/tls/ping.ts'
-import { nodeClock } from '../../src/io/index.ts'
+import { admits, startSsl } from '../security/tls/nodes.fixture.ts'
 
 test('highwater quota sets, lists and deletes quotas', async () => {
   const node = await startInProcess({ listeners: 'PLAINTEXT://127.0.0.1:0' })

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { alterClientQuotas } from '../../src/controller/cluster/client-quotas.ts'
-import { clusterOf } from '../../src/controller/images.fixture.ts'
-import { errorCodes } from '../../src/protocol/index.ts'
-import { filterProblem, matchesFilter, matchTypes } from '../../src/security/quotas/index.ts'
+import { errorCodes } from '#kafka/protocol'
+import { filterProblem, matchesFilter, matchTypes } from '#kafka/security/quotas'
+import { alterClientQuotas } from '../../src/broker/controller/cluster/client-quotas.ts'
+import { clusterOf } from '../../src/broker/controller/images.fixture.ts'
 import { entityOf, entryOf, ledgerOf } from './entries.fixture.ts'
 import type { Names } from './entries.fixture.ts'
 

@@ -1,7 +1,7 @@
 /** Simulated nodes with the topic `topic`, and users who may do everything but act as a node. */
 import { expect } from 'vitest'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import { buildBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
 import type { Settings } from '../harness/broker.ts'
 import { ask, errorsIn, grant, valuesIn } from '../harness/permissions/requests.ts'
 import type { Fields } from '../harness/permissions/requests.ts'

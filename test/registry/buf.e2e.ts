@@ -1,16 +1,16 @@
 /** Our Protobuf descriptors, texts and records against buf's. */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { expect, test } from 'vitest'
+import { printJson, readJson } from '#kafka/schemas'
+import type { Dependency, JsonObject } from '#kafka/schemas'
+import { protobufFormat as format } from '#kafka/schemas/protobuf'
 import { protobufSample } from '../../src/client/decoding/codecs/protobuf-samples.fixture.ts'
 import { protobufCodec } from '../../src/client/decoding/codecs/protobuf.ts'
-import { printJson, readJson } from '../../src/formats/index.ts'
-import type { Dependency, JsonObject } from '../../src/formats/index.ts'
 import {
   CUSTOM_OPTIONS,
   randomFile,
   WRITTEN_FILES,
-} from '../../src/formats/protobuf/files.fixture.ts'
-import { protobufFormat as format } from '../../src/formats/protobuf/index.ts'
+} from '../../src/kafka/schemas/protobuf/files.fixture.ts'
 import { seeds } from '../harness/depth.ts'
 import { once } from '../harness/once.ts'
 import { buildWithBuf } from './buf.fixture.ts'

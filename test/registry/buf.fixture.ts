@@ -7,7 +7,7 @@ import {
   FileDescriptorSetSchema,
   MethodOptionsSchema,
 } from '@bufbuild/protobuf/wkt'
-import type { Dependency } from '../../src/formats/index.ts'
+import type { Dependency } from '#kafka/schemas'
 import { installFromNpm } from '../harness/install.ts'
 import { runOk, temporaryFolder } from '../harness/processes.ts'
 

@@ -1,9 +1,9 @@
 /** For each random schema that the registry accepts, a random record goes through `produce` and `consume` unchanged. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { Schema } from '#client/decoding'
 import { avroSample } from '../../src/client/decoding/codecs/avro-samples.fixture.ts'
 import { protobufSample } from '../../src/client/decoding/codecs/protobuf-samples.fixture.ts'
 import { jsonSample } from '../../src/client/decoding/codecs/samples.fixture.ts'
-import type { Schema } from '../../src/client/decoding/index.ts'
 import { startBuiltIn } from '../cli/registry.fixture.ts'
 import type { Served } from '../cli/registry.fixture.ts'
 import { callHere } from '../harness/cli.ts'

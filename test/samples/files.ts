@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path'
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib'
 
-import { readJournal } from '../../src/log/index.ts'
+import { readJournal } from '#storage/log'
 
 export const STORED = join(import.meta.dirname, 'stored')
 /** Stands for the sample's folder, which some JSON files name. */

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 
-import type { Disk } from '../../src/io/index.ts'
-import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
+import type { Disk } from '#foundation/io'
 import type { Settings } from '../harness/broker.ts'
 import { callHere } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
+import { CLUSTER_ID } from '../harness/test-world.ts'
 import { load } from './release.ts'
 import type { Scene } from './release.ts'
 

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import { join } from 'node:path'
 
-import { withProcessKeptAlive } from '../../src/io/index.ts'
+import { withProcessKeptAlive } from '#foundation/io'
 import { installCommit } from '../deploy/earlier-version.ts'
 import { projectRoot, run, runOk, temporaryFolder } from '../harness/processes.ts'
 import { listReleases, pack, STORED, unpack, writeSamples } from './files.ts'
@@ -32,7 +32,7 @@ const answers: Record<string, object> = {}
 for (const [title, story] of Object.entries(STORIES)) {
   if (story.since > format) continue
   console.log(`${name}: ${title}`)
-  const release = { format, sources: join(main, '../..') }
+  const release = { format, sources: main.replace(/(?<=src)[\\/](app[\\/])?cli[\\/]main\.ts$/, '') }
   const sceneIn = (folder: string) => ({ ...release, folder, command: command.bind(null, folder) })
   const [written, opened] = [temporaryFolder('written'), temporaryFolder('opened')]
   setClock(WRITTEN_MS)

@@ -3,14 +3,14 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-import type * as backup from '../../src/archive/embedded/index.ts'
-import type * as io from '../../src/io/index.ts'
-import type * as log from '../../src/embedded/index.ts'
-import type * as embeddedNode from '../../src/node/embedded/index.ts'
-import type * as node from '../../src/node/index.ts'
-import type * as queue from '../../src/queue/package/index.ts'
-import type * as replicatedClasses from '../../src/replicated/client/index.ts'
-import type * as replicated from '../../src/replicated/package/index.ts'
+import type * as io from '#foundation/io'
+import type * as log from '#libraries/embedded-log'
+import type * as backup from '#libraries/log-backup'
+import type * as queue from '#libraries/queue/package'
+import type * as replicatedClasses from '#libraries/replicated-log/client'
+import type * as replicated from '#libraries/replicated-log/package'
+import type * as node from '#app/node'
+import type * as embeddedNode from '#app/node/embedded'
 
 interface Modules {
   'archive/embedded': typeof backup
@@ -21,6 +21,18 @@ interface Modules {
   'queue/package': typeof queue
   'replicated/client': typeof replicatedClasses
   'replicated/package': typeof replicated
+}
+
+/** Where each module lies now. Up to 0.8 it lay directly in `src`, and up to 0.6 the embedded log lay in `log`. */
+const DIRECTORIES: Readonly<Record<keyof Modules, string>> = {
+  'archive/embedded': 'libraries/log-backup',
+  embedded: 'libraries/embedded-log',
+  io: 'foundation/io',
+  node: 'app/node',
+  'node/embedded': 'app/node/embedded',
+  'queue/package': 'libraries/queue/package',
+  'replicated/client': 'libraries/replicated-log/client',
+  'replicated/package': 'libraries/replicated-log/package',
 }
 
 export interface Scene {
@@ -46,9 +58,10 @@ export function load<Module extends keyof Modules>(
   scene: Scene,
   module: Module,
 ): Promise<Modules[Module]> {
-  // Up to 0.6, the embedded log lay in the module `log`.
-  const isInLog = module === 'embedded' && !existsSync(join(scene.sources, module))
-  return import(pathToFileURL(join(scene.sources, isInLog ? 'log' : '', module, 'index.ts')).href)
+  const entries = [DIRECTORIES[module], module, `log/${module}`].map((directory) =>
+    join(scene.sources, directory, 'index.ts'),
+  )
+  return import(pathToFileURL(entries.find((entry) => existsSync(entry)) ?? '').href)
 }
 
 /** Stores an event, in the releases of formats 8 and 9. Later ones have no `tx.emit`. */

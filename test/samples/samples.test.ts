@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 
-import { present } from '../../src/base/index.ts'
-import { projectRoot, temporaryFolder } from '../harness/processes.ts'
+import { present } from '#foundation/base'
 import { callHere } from '../harness/cli.ts'
 import { byDepth } from '../harness/depth.ts'
+import { projectRoot, temporaryFolder } from '../harness/processes.ts'
 import { listReleases, readSamples, unpack } from './files.ts'
 import { OPENED_MS, setClock } from './release.ts'
 import { STORIES } from './stories/index.ts'

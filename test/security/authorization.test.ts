@@ -1,14 +1,14 @@
 /** Authorization as clients see it, on whole nodes in the simulator. */
 import { beforeAll, describe, expect, test } from 'vitest'
-import { ZERO_UUID } from '../../src/base/index.ts'
-import { encodePrincipal, encodeRequest } from '../../src/protocol/index.ts'
-import { highwaterApis } from '../../src/protocol/extensions/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import { defineHandler } from '../../src/server/handler.ts'
-import type { RequestContext } from '../../src/server/handler.ts'
-import { controllerHandlers, handlers } from '../../src/server/index.ts'
-import type { Broker } from '../../src/server/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import { encodePrincipal, encodeRequest } from '#kafka/protocol'
+import { highwaterApis } from '#kafka/protocol/extensions'
+import { buildBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
+import { controllerHandlers, handlers } from '#broker/server'
+import type { Broker } from '#broker/server'
+import { defineHandler } from '../../src/broker/server/handler.ts'
+import type { RequestContext } from '../../src/broker/server/handler.ts'
 import {
   apiNamed,
   ask,

@@ -1,14 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { nodeIo } from '#foundation/io'
+import { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
+import { readBootstrapRecords } from '#broker/quorum'
 import { saslOf } from '../../sim/security/users.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../src/protocol/index.ts'
-import { readBootstrapRecords } from '../../src/quorum/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { temporaryFolder } from '../harness/processes.ts'

@@ -5,21 +5,17 @@
  * @module-tag ci
  */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { aclsOfFlags } from '../../src/cli/security/acl-flags.ts'
-import { logPresets, queuePresets } from '../../src/cli/security/presets.ts'
-import { createAllAcls } from '../../src/client/security/index.ts'
-import { deleteQueue, FinalError, layoutOf } from '../../src/queue/index.ts'
-import type { JobQueue } from '../../src/queue/index.ts'
-import { inWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import { asQueueError } from '../../src/queue/wrap-error.ts'
-import { checkMachine } from '../../src/replicated/check.ts'
-import {
-  openReplicatedStore,
-  ReplicatedLog,
-  ReplicatedMachine,
-} from '../../src/replicated/index.ts'
-import { LIST } from '../../src/replicated/log-world.fixture.ts'
+import { createAllAcls } from '#client/security'
+import { deleteQueue, FinalError, layoutOf } from '#libraries/queue'
+import type { JobQueue } from '#libraries/queue'
+import { openReplicatedStore, ReplicatedLog, ReplicatedMachine } from '#libraries/replicated-log'
+import { aclsOfFlags } from '../../src/app/cli/security/acl-flags.ts'
+import { logPresets, queuePresets } from '../../src/app/cli/security/presets.ts'
+import { asQueueError } from '../../src/libraries/queue/wrap-error.ts'
+import { checkMachine } from '../../src/libraries/replicated-log/check.ts'
+import { inWorld } from '../queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../queue/queue-world.fixture.ts'
+import { LIST } from '../replicated-log/log-world.fixture.ts'
 import { Bank, openSender, pay, positionOf } from '../store/wallet.fixture.ts'
 import type { Wallet } from '../store/wallet.fixture.ts'
 

@@ -5,29 +5,29 @@
  * @module-tag ci
  */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { aclsOfFlags } from '../../src/cli/security/acl-flags.ts'
-import { logPresets, queuePresets } from '../../src/cli/security/presets.ts'
-import type { Presets, Permissions } from '../../src/cli/security/presets.ts'
-import { createTopic, updateFeatures } from '../../src/client/admin/index.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { createAllAcls } from '../../src/client/security/index.ts'
-import type { AnyStore, Outbox } from '../../src/embedded/index.ts'
-import { deleteQueue, FinalError, JobQueue, layoutOf } from '../../src/queue/index.ts'
-import type { QueueError } from '../../src/queue/index.ts'
-import type { JobQueueOptions } from '../../src/queue/job-queue.ts'
-import { inWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
-import type { Log, StateMachine } from '../../src/replicated/api.ts'
-import { checkMachine } from '../../src/replicated/check.ts'
+import type { ClusterClient } from '#client'
+import { createTopic, updateFeatures } from '#client/admin'
+import { createAllAcls } from '#client/security'
+import type { AnyStore, Outbox } from '#libraries/embedded-log'
+import { deleteQueue, FinalError, JobQueue, layoutOf } from '#libraries/queue'
+import type { QueueError } from '#libraries/queue'
 import {
   openReplicatedStore,
   ReadOnlyMachine,
   ReplicatedLog,
   ReplicatedMachine,
-} from '../../src/replicated/index.ts'
-import { deleteLog, findLog } from '../../src/replicated/inspect/index.ts'
-import { LIST } from '../../src/replicated/log-world.fixture.ts'
-import { Snapshotter } from '../../src/replicated/snapshotter.ts'
+} from '#libraries/replicated-log'
+import { deleteLog, findLog } from '#libraries/replicated-log/inspect'
+import { aclsOfFlags } from '../../src/app/cli/security/acl-flags.ts'
+import { logPresets, queuePresets } from '../../src/app/cli/security/presets.ts'
+import type { Presets, Permissions } from '../../src/app/cli/security/presets.ts'
+import type { JobQueueOptions } from '../../src/libraries/queue/job-queue.ts'
+import type { Log, StateMachine } from '../../src/libraries/replicated-log/api.ts'
+import { checkMachine } from '../../src/libraries/replicated-log/check.ts'
+import { Snapshotter } from '../../src/libraries/replicated-log/snapshotter.ts'
+import { inWorld } from '../queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../queue/queue-world.fixture.ts'
+import { LIST } from '../replicated-log/log-world.fixture.ts'
 import { Bank, openSender, pay, payWithSnapshots, positionOf } from '../store/wallet.fixture.ts'
 import type { Tables } from '../store/wallet.fixture.ts'
 

@@ -10,11 +10,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
-import { nodeIo } from '../../src/io/index.ts'
-import { LOG_CONFIG_DEFAULTS, LogManager } from '../../src/log/index.ts'
-import type { PartitionLog } from '../../src/log/index.ts'
-import { scrub } from '../../src/log/maintenance.ts'
-import { buildBatch, readBatchHeader, wholeBatches } from '../../src/records/index.ts'
+import { nodeIo } from '#foundation/io'
+import { buildBatch, readBatchHeader, wholeBatches } from '#kafka/records'
+import { LOG_CONFIG_DEFAULTS, LogManager } from '#storage/log'
+import type { PartitionLog } from '#storage/log'
+import { scrub } from '../../src/storage/log/maintenance.ts'
 import { randomNumbers } from '../harness/random.ts'
 
 const BATCHES = 200

@@ -12,7 +12,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { nodeIo } from '../../src/io/node/index.ts'
+import { nodeIo } from '#foundation/io/node'
 import { Crowd, crowdApis } from '../harness/crowd/crowd.ts'
 import { crowdSettings } from '../harness/crowd/setup.ts'
 import type { Sizes } from '../harness/crowd/setup.ts'

@@ -6,8 +6,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs from 'kafkajs'
-import { openQueue } from '../../src/queue/package/index.ts'
-import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { openQueue } from '#libraries/queue/package'
+import { openStateMachine } from '#libraries/replicated-log/package'
 
 const PAUSE_MS = 50
 

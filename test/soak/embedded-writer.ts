@@ -6,7 +6,7 @@
  */
 import { writeSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
-import type * as embedded from '../../src/embedded/index.ts'
+import type * as embedded from '#libraries/embedded-log'
 
 /** The value of the record at `offset`. Most are small, and a few too large for the journal. */
 export function valueAt(offset: number): string {

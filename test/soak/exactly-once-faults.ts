@@ -10,7 +10,7 @@
  * nodes from another checkout. `--logs` keeps what the nodes and the load have logged.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
@@ -24,6 +24,7 @@ import { Load } from './kill-load.ts'
 import { needNetwork } from './needs.ts'
 import { runRounds } from './rounds.ts'
 import type { Note, RoundsOptions, Scene } from './rounds.ts'
+import { commandSourceIn } from '../harness/checkouts.ts'
 
 export const exactlyOnceFaults = [
   'group-coordinator',
@@ -63,7 +64,7 @@ async function createScene(
     dataDir,
     settings: fewCoordinators,
     placeOf: (id) => network.placeOf(id),
-    program: checkout === undefined ? MAIN : resolve(checkout, 'src/cli/main.ts'),
+    program: checkout === undefined ? MAIN : commandSourceIn(checkout),
   })
   await cluster.start()
   const script = join(import.meta.dirname, 'exactly-once-load.py')

@@ -4,14 +4,14 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { alterConfigs, committedOffsets } from '../../src/client/admin/index.ts'
-import { consumeAsQueue } from '../../src/client/consumer/index.ts'
-import type { AcquiredBatch, Verdict } from '../../src/client/consumer/index.ts'
+import { buildBatch } from '#kafka/records'
+import { checkError } from '#client'
+import { alterConfigs, committedOffsets } from '#client/admin'
+import { consumeAsQueue } from '#client/consumer'
+import type { AcquiredBatch, Verdict } from '#client/consumer'
+import { sendBatches } from '#client/producer'
 import { Membership } from '../../src/client/consumer/membership.ts'
-import { checkError } from '../../src/client/index.ts'
 import { commitOffsets } from '../../src/client/offsets/commit.ts'
-import { sendBatches } from '../../src/client/producer/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { describeError, eventually } from '../harness/eventually.ts'
 

@@ -1,6 +1,6 @@
 /** A machine of `grow.ts` whose node is embedded. Its argument is the options of `startNode`, as JSON. */
-import { startNode } from '../../src/node/embedded/index.ts'
-import type { NodeOptions } from '../../src/node/embedded/index.ts'
+import { startNode } from '#app/node/embedded'
+import type { NodeOptions } from '#app/node/embedded'
 
 const node = await startNode({
   ...(JSON.parse(process.argv[2] ?? '') as NodeOptions),

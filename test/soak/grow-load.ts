@@ -2,9 +2,9 @@
 import { deepStrictEqual } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { openQueue } from '../../src/queue/package/index.ts'
-import type { Queue } from '../../src/queue/package/index.ts'
-import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { openQueue } from '#libraries/queue/package'
+import type { Queue } from '#libraries/queue/package'
+import { openStateMachine } from '#libraries/replicated-log/package'
 import { TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
 

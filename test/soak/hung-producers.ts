@@ -6,7 +6,7 @@
  *
  *     node test/soak/hung-producers.ts [--rounds 10] [--rate 2] [--checkout DIR]
  */
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
@@ -19,6 +19,7 @@ import { fewCoordinators } from '../harness/transactions.ts'
 import { countOf, numberFlag } from './flags.ts'
 import { Load } from './kill-load.ts'
 import { needNetwork } from './needs.ts'
+import { commandSourceIn } from '../harness/checkouts.ts'
 
 const CUT_MS = 20_000
 const NODES = [1, 2, 3]
@@ -48,7 +49,7 @@ const cluster = await HighwaterCluster.create({
   // Leaders return to their nodes, so that the coordinators stay spread over all three.
   settings: { ...fewCoordinators, 'leader.imbalance.check.interval.seconds': '1' },
   placeOf: (id) => network.placeOf(id),
-  program: values.checkout === undefined ? MAIN : resolve(values.checkout, 'src/cli/main.ts'),
+  program: values.checkout === undefined ? MAIN : commandSourceIn(values.checkout),
 })
 try {
   await cluster.start()

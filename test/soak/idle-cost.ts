@@ -5,13 +5,13 @@
  *     node test/soak/idle-cost.ts [--seconds 60] . ../other-checkout
  */
 import { globSync, readFileSync } from 'node:fs'
-import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { CLOUD_LIMITS } from '../harness/volume.ts'
 import { countOf, numberFlag } from './flags.ts'
 import { withVolumeCluster } from './volume-cluster.ts'
 import type { VolumeCluster } from './volume-cluster.ts'
+import { commandSourceIn } from '../harness/checkouts.ts'
 
 /** By then the kernel has written the dirty pages, and V8 has collected the garbage of the start. */
 const REST_MS = 60_000
@@ -31,7 +31,7 @@ function usageOf({ cluster: { nodes }, volumes }: VolumeCluster) {
 }
 
 function measure(checkout: string, seconds: number): Promise<string> {
-  const program = resolve(checkout, 'src/cli/main.ts')
+  const program = commandSourceIn(checkout)
   return withVolumeCluster({ limits: CLOUD_LIMITS, program }, async (scene) => {
     await scene.client.createTopic('idle', { partitions: 6, replicationFactor: 3 })
     await scene.client.mustWrite('idle', 'one')

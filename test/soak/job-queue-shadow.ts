@@ -2,9 +2,9 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { TEST_CLOCK } from '../../src/client/options/index.ts'
-import { nodeClientIo } from '../../src/io/index.ts'
-import type { DeadLetter, JobStatus, QueueOptions } from '../../src/queue/package/index.ts'
+import { nodeClientIo } from '#foundation/io'
+import { TEST_CLOCK } from '#client/options'
+import type { DeadLetter, JobStatus, QueueOptions } from '#libraries/queue/package'
 
 export const SCHEDULE = ['tick', { everyMs: 1_000 }] as const
 

@@ -8,8 +8,8 @@ import { existsSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
-import type { Job, QueueError } from '../../src/queue/package/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
+import type { Job, QueueError } from '#libraries/queue/package'
 import { optionsFor, SCHEDULE } from './job-queue-shadow.ts'
 import type { Run, SoakJob } from './job-queue-shadow.ts'
 

@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import kafkajs from 'kafkajs'
 
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import { installKcat } from '../clients/install.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { installFromDebian, required } from '../harness/install.ts'

@@ -9,7 +9,6 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { createTopic } from '../../src/client/admin/index.ts'
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
@@ -17,8 +16,9 @@ import {
   OffsetCommitResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-} from '../../src/protocol/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { createTopic } from '#client/admin'
 import type { Settings } from '../harness/broker.ts'
 import { connectTo } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'

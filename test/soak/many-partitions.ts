@@ -11,11 +11,7 @@
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { createTopics } from '../../src/client/admin/index.ts'
-import { connectTo, TestClient } from '../harness/client.ts'
-import { cpuSecondsOf, residentBytesOf } from '../../bench/lib/figures.ts'
-import type { ClusterClient } from '../../src/client/index.ts'
-import { END, listOffsets } from '../../src/client/offsets/index.ts'
+import type { Decoded } from '#kafka/codec'
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -26,11 +22,15 @@ import {
   MetadataResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import type { Decoded } from '../../src/wire/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
+import type { ClusterClient } from '#client'
+import { createTopics } from '#client/admin'
+import { END, listOffsets } from '#client/offsets'
+import { cpuSecondsOf, residentBytesOf } from '../../bench/lib/figures.ts'
 import type { Settings } from '../harness/broker.ts'
+import { connectTo, TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
 import { packagedCommand } from '../harness/command.ts'

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { openLog } from '../../src/embedded/index.ts'
+import { openLog } from '#libraries/embedded-log'
 import { installCommit } from '../deploy/earlier-version.ts'
 import { required } from '../harness/install.ts'
 import { PoweredDisks } from '../harness/powered-disks.ts'
@@ -78,7 +78,7 @@ export async function embeddedPowerCut(
 }
 
 async function libraryOf(commit: string | undefined): Promise<string> {
-  if (commit === undefined) return join(projectRoot, 'src', 'embedded', 'index.ts')
+  if (commit === undefined) return join(projectRoot, 'src', 'libraries', 'embedded-log', 'index.ts')
   const [main = ''] = await required(installCommit(commit))
   return join(main, '..', '..', 'log', 'embedded', 'index.ts')
 }

@@ -6,8 +6,8 @@
  */
 import { deepStrictEqual } from 'node:assert/strict'
 
-import { LogError, openStateMachine, openStore } from '../../src/replicated/package/index.ts'
-import type { Outbox, TableReader } from '../../src/replicated/package/index.ts'
+import { LogError, openStateMachine, openStore } from '#libraries/replicated-log/package'
+import type { Outbox, TableReader } from '#libraries/replicated-log/package'
 import { eventually } from '../harness/eventually.ts'
 import type { Register } from './replicated-log-history.ts'
 

@@ -2,8 +2,8 @@
 import { deepStrictEqual, rejects } from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { describeTopicConfigs } from '../../src/client/admin/index.ts'
-import { openLog } from '../../src/replicated/package/index.ts'
+import { describeTopicConfigs } from '#client/admin'
+import { openLog } from '#libraries/replicated-log/package'
 import { apacheCluster } from '../apache/cluster/nodes.ts'
 import type { Node } from '../apache/cluster/nodes.ts'
 import { TestClient } from '../harness/client.ts'

@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import { installPorcupine } from '../clients/install.ts'
 import { describeError, eventually } from '../harness/eventually.ts'
 import { required } from '../harness/install.ts'

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { describeQuorum } from '../../src/client/admin/index.ts'
+import { describeQuorum } from '#client/admin'
 import { installConfluentKafka } from '../clients/install.ts'
 import type { TestClient } from '../harness/client.ts'
 import { required } from '../harness/install.ts'

@@ -7,9 +7,9 @@
  */
 import { once } from 'node:events'
 
-import { TransactionalProducer } from '../../src/client/transactional/index.ts'
-import { openStore } from '../../src/replicated/package/index.ts'
-import type { Outbox } from '../../src/replicated/package/index.ts'
+import { TransactionalProducer } from '#client/transactional'
+import { openStore } from '#libraries/replicated-log/package'
+import type { Outbox } from '#libraries/replicated-log/package'
 import { eventually } from '../harness/eventually.ts'
 import { INPUT, OUTPUT, PATIENCE_MS, STORE } from './store-topics-judge.ts'
 import type { Result } from './store-topics-judge.ts'

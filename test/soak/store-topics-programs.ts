@@ -2,7 +2,7 @@
 import { EventEmitter, once } from 'node:events'
 import { join } from 'node:path'
 
-import { present } from '../../src/base/index.ts'
+import { present } from '#foundation/base'
 import { installConfluentKafka, installJava } from '../clients/install.ts'
 import { compiled, kafkaJars, startJavaTool } from '../harness/apache.ts'
 import { eventually } from '../harness/eventually.ts'

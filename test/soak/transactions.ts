@@ -7,11 +7,11 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
-import { describeTopics } from '../../src/client/admin/index.ts'
+import { describeTopics } from '#client/admin'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
-import { PoweredDisks } from '../harness/powered-disks.ts'
 import { eventually } from '../harness/eventually.ts'
+import { PoweredDisks } from '../harness/powered-disks.ts'
 import { eagerCleaning, fewCoordinators } from '../harness/transactions.ts'
 import { choiceOf, roundsFlags, roundsOptions } from './flags.ts'
 import { Load, type LoadOptions } from './kill-load.ts'

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
+import { createTopic } from '#client/admin'
 import type { Topic } from '../harness/client.ts'
 import { connectTo, endOf, fetchValues, produce } from '../harness/client.ts'
 import { HighwaterNode } from '../harness/highwater.ts'

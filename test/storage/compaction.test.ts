@@ -4,9 +4,9 @@
  * @module-tag ci
  */
 import { expect, onTestFinished, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
+import { ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { createTopic } from '#client/admin'
 import { highwater } from '../harness/cli.ts'
 import { connectTo } from '../harness/client.ts'
 import { metricsOf, startTestCluster } from '../harness/test-cluster.ts'

@@ -5,11 +5,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
-import {
-  DescribeStallsRequest,
-  DescribeStallsResponse,
-} from '../../src/protocol/extensions/index.ts'
+import { DescribeStallsRequest, DescribeStallsResponse } from '#kafka/protocol/extensions'
+import { createTopic } from '#client/admin'
 import { highwater } from '../harness/cli.ts'
 import { produce, TestClient } from '../harness/client.ts'
 import { ask, grant } from '../harness/permissions/requests.ts'

@@ -7,12 +7,12 @@ import { globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
-import { machineIo, openStateMachine } from '../../src/embedded/index.ts'
-import { FaultyDisk } from '../../src/log/logs.fixture.ts'
-import { LIST } from '../../src/replicated/log-world.fixture.ts'
-import { expectRefusal } from '../../src/replicated/versions-suite.fixture.ts'
+import { machineIo, openStateMachine } from '#libraries/embedded-log'
+import { restoreLog, startBackup } from '#libraries/log-backup'
+import { FaultyDisk } from '../../src/storage/log/logs.fixture.ts'
 import { temporaryFolder } from '../harness/processes.ts'
+import { LIST } from '../replicated-log/log-world.fixture.ts'
+import { expectRefusal } from '../replicated-log/versions-suite.fixture.ts'
 
 const open = (path: string, options = {}) =>
   openStateMachine(path, { ...LIST, onEvent() {}, ...options })

@@ -7,14 +7,14 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
+import type { NodeConnection } from '#kafka/rpc'
+import { createTopic } from '#client/admin'
 import type { Topic } from '../harness/client.ts'
 import { connectTo, fetchValues, produce } from '../harness/client.ts'
+import { eventually } from '../harness/eventually.ts'
 import { FaultyDisk } from '../harness/faulty-disk.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/eventually.ts'
 
 const TOPIC = 'kept'
 const PARTITIONS = [0, 1, 2, 3]

@@ -5,11 +5,11 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
-import { World } from '../../sim/index.ts'
-import { openLog, openStateMachine } from '../../src/embedded/index.ts'
-import type { LogEvent } from '../../src/embedded/index.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import type { Io } from '../../src/io/index.ts'
+import { nodeIo } from '#foundation/io'
+import type { Io } from '#foundation/io'
+import { World } from '#foundation/simulated'
+import { openLog, openStateMachine } from '#libraries/embedded-log'
+import type { LogEvent } from '#libraries/embedded-log'
 import { commitUntilFull, fillUp, onExt4, SALE, SHOP } from './full-disk.fixture.ts'
 
 const DISK_MIB = 6

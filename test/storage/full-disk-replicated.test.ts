@@ -4,20 +4,15 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { alterConfigs } from '../../src/client/admin/index.ts'
-import { planLogTrim } from '../../src/machine/description/index.ts'
-import type { OperatedLog } from '../../src/machine/description/index.ts'
-import { dataOf, keepNothing } from '../../src/machine/index.ts'
-import { ReplicatedMachine } from '../../src/replicated/index.ts'
-import {
-  describeLog,
-  findLog,
-  operateLog,
-  planTopicTrim,
-} from '../../src/replicated/inspect/index.ts'
-import { codeOf, LogWorld } from '../../src/replicated/log-world.fixture.ts'
-import { onTopics, PermissionsWorld } from '../../src/replicated/permissions-world.fixture.ts'
-import { openStorage } from '../../src/replicated/storage/open.ts'
+import { alterConfigs } from '#client/admin'
+import { ReplicatedMachine } from '#libraries/replicated-log'
+import { describeLog, findLog, operateLog, planTopicTrim } from '#libraries/replicated-log/inspect'
+import { dataOf, keepNothing } from '#libraries/state-machine'
+import { planLogTrim } from '#libraries/state-machine/description'
+import type { OperatedLog } from '#libraries/state-machine/description'
+import { openStorage } from '../../src/libraries/replicated-log/storage/open.ts'
+import { codeOf, LogWorld } from '../replicated-log/log-world.fixture.ts'
+import { onTopics, PermissionsWorld } from '../replicated-log/permissions-world.fixture.ts'
 import { RULES, SALE } from './full-disk.fixture.ts'
 
 function open(world: LogWorld, keepChangesMs?: number, timeoutMs = 8_000) {

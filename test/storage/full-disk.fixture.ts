@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { DiskError } from '../../src/io/index.ts'
-import type { Disk } from '../../src/io/index.ts'
+import { DiskError } from '#foundation/io'
+import type { Disk } from '#foundation/io'
 import { hasProgram, onEnd, runOk, temporaryFolder } from '../harness/processes.ts'
 
 export const SALE = 'x'.repeat(50_000)

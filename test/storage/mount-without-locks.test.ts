@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
-import { openLog } from '../../src/embedded/index.ts'
+import { openLog } from '#libraries/embedded-log'
 import { installFromDebian, required } from '../harness/install.ts'
 import { onEnd, runOk, temporaryFolder } from '../harness/processes.ts'
 
@@ -12,7 +12,7 @@ const UNMOUNT = 'umount'
 const PROGRAM = `
   import { existsSync, writeFileSync } from 'node:fs'
   import { setTimeout as sleep } from 'node:timers/promises'
-  import { openLog } from '${new URL('../../src/embedded/index.ts', import.meta.url).href}'
+  import { openLog } from '${new URL('../../src/libraries/embedded-log/index.ts', import.meta.url).href}'
   const [name, path, signal] = process.argv.slice(2)
   while (name === 'second' && !existsSync(signal) && process.uptime() < 60) await sleep(5)
   const log = await openLog(path, { onEvent() {} })

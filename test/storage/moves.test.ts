@@ -4,16 +4,16 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { cluster, standalone } from '../../src/node/storage/nodes.fixture.ts'
-import type { TestNode } from '../../src/node/storage/nodes.fixture.ts'
-import { deleteStrays } from '../../src/node/storage/strays.ts'
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
   errorName,
-} from '../../src/protocol/index.ts'
+} from '#kafka/protocol'
+import { deleteStrays } from '../../src/app/node/storage/strays.ts'
+import { cluster, standalone } from '../node/storage/nodes.fixture.ts'
+import type { TestNode } from '../node/storage/nodes.fixture.ts'
 
 const DIRS = { 'log.dirs': '/a,/b', 'metadata.log.dir': '/m' }
 const SLOW = { 'replica.alter.log.dirs.io.max.bytes.per.second': '400' }

@@ -6,13 +6,13 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { wholeBatches } from '../../src/records/index.ts'
+import { wholeBatches } from '#kafka/records'
 import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
-import { freePorts } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
+import { freePorts } from '../harness/processes.ts'
 
 const ALL = [1, 2, 3]
 const VALUES = Array.from({ length: 60 }, (_, index) => `record ${index}`)

@@ -6,21 +6,21 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
-import { openStateMachine } from '../../src/embedded/index.ts'
-import { allOf } from '../../src/replicated/history-suite.fixture.ts'
-import { ReplicatedMachine } from '../../src/replicated/index.ts'
-import { charge, CREDIT, readLedger, RESULTS } from '../../src/replicated/results-suite.fixture.ts'
-import type { ResultsSetup } from '../../src/replicated/results-suite.fixture.ts'
+import { openStateMachine } from '#libraries/embedded-log'
+import { restoreLog, startBackup } from '#libraries/log-backup'
+import { ReplicatedMachine } from '#libraries/replicated-log'
+import { temporaryFolder } from '../harness/processes.ts'
+import { allOf } from '../replicated-log/history-suite.fixture.ts'
 import {
   restorePermissions,
   PermissionsWorld,
-} from '../../src/replicated/permissions-world.fixture.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+} from '../replicated-log/permissions-world.fixture.ts'
+import { charge, CREDIT, readLedger, RESULTS } from '../replicated-log/results-suite.fixture.ts'
+import type { ResultsSetup } from '../replicated-log/results-suite.fixture.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../src/backup/service/archiving.ts')
-await import('../../src/backup/service/index.ts')
+await import('../../src/operations/backup/service/archiving.ts')
+await import('#operations/backup/service')
 
 const OPTIONS = { ...CREDIT, onEvent() {} }
 

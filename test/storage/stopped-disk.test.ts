@@ -7,7 +7,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/index.ts'
+import { createTopic } from '#client/admin'
 import { connectTo } from '../harness/client.ts'
 import { FaultyDisk } from '../harness/faulty-disk.ts'
 import { HighwaterNode } from '../harness/highwater.ts'

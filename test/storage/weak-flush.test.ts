@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { nodeDisk } from '../../src/io/index.ts'
+import { nodeDisk } from '#foundation/io'
 import { startInProcess } from '../harness/in-process-node.ts'
 
 test('a node warns at its start if a flush may not survive a power cut', async () => {

@@ -5,8 +5,8 @@
  */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import * as embedded from '../../src/embedded/index.ts'
-import * as replicated from '../../src/replicated/package/index.ts'
+import * as embedded from '#libraries/embedded-log'
+import * as replicated from '#libraries/replicated-log/package'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'

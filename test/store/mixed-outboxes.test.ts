@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import * as current from '../../src/replicated/package/index.ts'
+import * as current from '#libraries/replicated-log/package'
 import { installCommit, LAST_RELEASE } from '../deploy/earlier-version.ts'
 import { required } from '../harness/install.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'

@@ -6,22 +6,22 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
-import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
-import { openStore } from '../../src/embedded/index.ts'
-import type { AnyStore, Outbox, OutboxMessage, StoreSettings } from '../../src/embedded/index.ts'
-import { openReplicatedStore } from '../../src/replicated/index.ts'
-import * as replicated from '../../src/replicated/package/index.ts'
-import {
-  restorePermissions,
-  PermissionsWorld,
-} from '../../src/replicated/permissions-world.fixture.ts'
+import { openStore } from '#libraries/embedded-log'
+import type { AnyStore, Outbox, OutboxMessage, StoreSettings } from '#libraries/embedded-log'
+import { restoreLog, startBackup } from '#libraries/log-backup'
+import { openReplicatedStore } from '#libraries/replicated-log'
+import * as replicated from '#libraries/replicated-log/package'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
+import {
+  restorePermissions,
+  PermissionsWorld,
+} from '../replicated-log/permissions-world.fixture.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../src/backup/service/archiving.ts')
-await import('../../src/backup/service/index.ts')
+await import('../../src/operations/backup/service/archiving.ts')
+await import('#operations/backup/service')
 
 type Tables = { payouts: Outbox<string>; mails: Outbox<string> }
 type Shop = AnyStore<Tables>

@@ -6,20 +6,20 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
-import { openStore } from '../../src/embedded/index.ts'
-import { openReplicatedStore } from '../../src/replicated/index.ts'
+import { openStore } from '#libraries/embedded-log'
+import { restoreLog, startBackup } from '#libraries/log-backup'
+import { openReplicatedStore } from '#libraries/replicated-log'
+import { temporaryFolder } from '../harness/processes.ts'
 import {
   restorePermissions,
   PermissionsWorld,
-} from '../../src/replicated/permissions-world.fixture.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+} from '../replicated-log/permissions-world.fixture.ts'
 import { Bank, pay, payWithSnapshots, positionOf } from './wallet.fixture.ts'
 import type { Wallet } from './wallet.fixture.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../src/backup/service/archiving.ts')
-await import('../../src/backup/service/index.ts')
+await import('../../src/operations/backup/service/archiving.ts')
+await import('#operations/backup/service')
 
 interface Place<Opened extends Wallet> {
   readonly open: (bank: Bank) => Promise<Opened>

@@ -1,8 +1,8 @@
 /** A small wallet whose bank can be down, on either log. */
-import type { ClusterClient } from '../../src/client/index.ts'
-import type { AnyStore, Outbox } from '../../src/embedded/index.ts'
-import { openReplicatedStore } from '../../src/replicated/index.ts'
-import type { StoreSettings } from '../../src/store/index.ts'
+import type { ClusterClient } from '#client'
+import type { AnyStore, Outbox } from '#libraries/embedded-log'
+import { openReplicatedStore } from '#libraries/replicated-log'
+import type { StoreSettings } from '#libraries/store'
 
 export type Tables = { accounts: { cents: number }; payouts: { cents: number } }
 export type Wallet = AnyStore<Tables>

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { openQueue } from '../../src/queue/package/index.ts'
-import { openLog, openStateMachine } from '../../src/replicated/package/index.ts'
+import { openQueue } from '#libraries/queue/package'
+import { openLog, openStateMachine } from '#libraries/replicated-log/package'
 import { client, cluster, connected, PATIENT, reader, seller } from './clusters.fixture.ts'
 
 test('the next two Produce requests get the error, and write nothing', async () => {

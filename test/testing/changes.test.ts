@@ -1,7 +1,7 @@
 /** What changes a running cluster: new topics, leaders and brokers. */
 import { expect, onTestFinished, test } from 'vitest'
-import { unregisterBroker } from '../../src/client/admin/index.ts'
-import { simulate } from '../../src/testing/index.ts'
+import { unregisterBroker } from '#client/admin'
+import { simulate } from '#app/testing'
 import { TestClient } from '../harness/client.ts'
 import {
   client,

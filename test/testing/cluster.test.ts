@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { startCluster } from '../../src/testing/index.ts'
+import { startCluster } from '#app/testing'
 import { temporaryFolder } from '../harness/processes.ts'
 import { client, cluster, connected, failureOf, reader, seller } from './clusters.fixture.ts'
 

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import type * as KafkaJs from 'kafkajs'
 import { onTestFinished } from 'vitest'
-import type { ClusterOptions, TestCluster, TestClusterError } from '../../src/testing/index.ts'
+import type { ClusterOptions, TestCluster, TestClusterError } from '#app/testing'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const { Kafka, logLevel } = createRequire(import.meta.url)('kafkajs') as typeof KafkaJs

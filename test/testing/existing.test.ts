@@ -1,10 +1,10 @@
 /** A second test cluster plays the existing Kafka, so that the tests can see all that is done to it. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import { nodeIo } from '../../src/io/index.ts'
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/index.ts'
-import { needsFaults, startCluster } from '../../src/testing/index.ts'
-import { SingleUseClient } from '../../src/testing/observe/single-use-client.ts'
+import { nodeIo } from '#foundation/io'
+import { OffsetCommitRequest, OffsetCommitResponse } from '#kafka/protocol'
+import { askCoordinator } from '#client/admin'
+import { needsFaults, startCluster } from '#app/testing'
+import { SingleUseClient } from '../../src/app/testing/observe/single-use-client.ts'
 import { client, cluster, connected, failureOf, PATIENT } from './clusters.fixture.ts'
 
 test("only this run's topics and groups are changed and deleted", { tags: 'ci' }, async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { simulate } from '../../src/testing/index.ts'
-import type { Broker, TestCluster } from '../../src/testing/index.ts'
+import { simulate } from '#app/testing'
+import type { Broker, TestCluster } from '#app/testing'
 import { sample } from '../harness/depth.ts'
 import { cluster, PATIENT, seller } from './clusters.fixture.ts'
 

@@ -2,17 +2,6 @@
 import { Consumer } from '@platformatic/kafka'
 import { expect, onTestFinished, test } from 'vitest'
 import {
-  askCoordinator,
-  describeConfigs,
-  findGroup,
-  listGroups,
-  updateFeatures,
-} from '../../src/client/admin/index.ts'
-import { consumeAsQueue } from '../../src/client/consumer/index.ts'
-import type { Verdict } from '../../src/client/consumer/index.ts'
-import { gatherQueue } from '../../src/client/http/index.ts'
-import { checkError } from '../../src/client/index.ts'
-import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
   ConsumerGroupHeartbeatRequest,
@@ -20,8 +9,19 @@ import {
   errorName,
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
+} from '#kafka/protocol'
+import { checkError } from '#client'
+import {
+  askCoordinator,
+  describeConfigs,
+  findGroup,
+  listGroups,
+  updateFeatures,
+} from '#client/admin'
+import { consumeAsQueue } from '#client/consumer'
+import type { Verdict } from '#client/consumer'
+import { gatherQueue } from '#client/http'
+import type { TestCluster } from '#app/testing'
 import { TestClient } from '../harness/client.ts'
 import { metricsOf } from '../harness/test-cluster.ts'
 import { cluster, failureOf, PATIENT } from './clusters.fixture.ts'

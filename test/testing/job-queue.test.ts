@@ -1,8 +1,8 @@
 /** `highwater/queue` on a test cluster. A delay that is not skipped would outlast each test. */
 import { EventEmitter, on } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { FinalError, openQueue } from '../../src/queue/package/index.ts'
-import type { Job, Queue, QueueOptions } from '../../src/queue/package/index.ts'
+import { FinalError, openQueue } from '#libraries/queue/package'
+import type { Job, Queue, QueueOptions } from '#libraries/queue/package'
 import { cluster } from './clusters.fixture.ts'
 
 const HOUR_MS = 3_600_000

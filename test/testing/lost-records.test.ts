@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import type { TestCluster } from '../../src/testing/index.ts'
+import type { TestCluster } from '#app/testing'
 import { client, cluster, connected, PATIENT } from './clusters.fixture.ts'
 
 const named = (name: string, length: number): string[] =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { simulate } from '../../src/testing/index.ts'
+import { simulate } from '#app/testing'
 import { client, cluster, failureOf, PATIENT, reader } from './clusters.fixture.ts'
 
 test('seeded records come back as text, JSON or bytes', async () => {

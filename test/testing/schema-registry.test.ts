@@ -1,7 +1,7 @@
 import { get } from 'node:https'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { simulate, startCluster } from '../../src/testing/index.ts'
-import type { TestCluster } from '../../src/testing/index.ts'
+import { simulate, startCluster } from '#app/testing'
+import type { TestCluster } from '#app/testing'
 import { highwater } from '../harness/cli.ts'
 import { client, cluster, connected, failureOf } from './clusters.fixture.ts'
 

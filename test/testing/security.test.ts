@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { simulate } from '../../src/testing/index.ts'
-import type { ClusterOptions } from '../../src/testing/index.ts'
+import { simulate } from '#app/testing'
+import type { ClusterOptions } from '#app/testing'
 import { client, cluster, connected } from './clusters.fixture.ts'
 
 const tea = { topic: 'orders', messages: [{ value: 'tea' }] }

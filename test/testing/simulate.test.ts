@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { openStore } from '../../src/replicated/package/index.ts'
-import { simulate } from '../../src/testing/index.ts'
-import type { Simulation } from '../../src/testing/index.ts'
+import { openStore } from '#libraries/replicated-log/package'
+import { simulate } from '#app/testing'
+import type { Simulation } from '#app/testing'
 import { failureOf } from './clusters.fixture.ts'
 
 async function story({ kafka, clock, random }: Simulation): Promise<unknown> {

@@ -1,7 +1,7 @@
 /** Picks conditions, and changes them in the sources for a while. */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Prng } from '../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import { onEnd, projectRoot } from '../../test/harness/processes.ts'
 
 export interface Mistake {
@@ -32,8 +32,13 @@ export function pickMistakes(modules: readonly string[], seed: number, count: nu
   })
 }
 
+/** A pattern for the directory of a module. */
+export function directoryOf(module: string): string {
+  return module === 'client' ? 'src/client' : `src/*/${module}`
+}
+
 function conditionsOf(module: string): Array<Pick<Mistake, 'file' | 'start' | 'end'>> {
-  const files = globSync(`src/${module}/**/*.ts`, { cwd: projectRoot })
+  const files = globSync(`${directoryOf(module)}/**/*.ts`, { cwd: projectRoot })
   return files
     .filter((file) => !/(\.test|\.fixture|invariants)\.ts$/.test(file))
     .toSorted()

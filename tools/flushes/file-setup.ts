@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { aroundEach } from 'vitest'
-import { Timeline } from '../../src/world/core/timeline.ts'
+import { Timeline } from '../../src/foundation/simulated/core/timeline.ts'
 import { testSignal } from '../../test/harness/current-test.ts'
 import { isDue, noticedIn, readProgress, record, testsOf } from './progress.ts'
 import { search } from './search.ts'

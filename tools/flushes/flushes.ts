@@ -25,9 +25,8 @@ const FLUSHES =
 /** These only schedule or list the flushes that they are given, or do other work as well. */
 const NO_FLUSHES = /(device\.sync|indexes\.sync|segment\.syncIndexes|syncAndRecheck)$/
 /** In these places, to sync is to catch up with a log or to join a group. */
-const OTHER_SYNCS =
-  /^src\/(client|coordinators|queue|replicated|log\/embedded\/(history|machine|read-only|store))\//
-const NOT_PRODUCT = /\.(test|fixture|suite)\.ts$|^src\/(world|testing)\//
+const OTHER_SYNCS = /^src\/(client|broker\/coordinators|libraries\/(queue|replicated-log))\//
+const NOT_PRODUCT = /\.(test|fixture|suite)\.ts$|^src\/(foundation\/simulated|app\/testing)\//
 const EXPLANATION = /\/\/ No test can see this flush.*\n( *\/\/.*\n)*.*$/
 
 export function findFlushes(): Flush[] {

@@ -13,10 +13,10 @@ const MAY_NOTICE =
   /power[ -]?cut|cutPower|crash.?point|f(data)?sync|O_DSYNC|syncDirectory|'sync'|durableEnd|flush/i
 /** The nearest first. The mutation tests are not among them: they fail for any change under a patch. */
 const STAGES = [
-  'src/{log/flush,embedded}/{power-cut,undone-*}.test.ts',
-  'src/**/flushes.test.ts',
-  'src/{io,log,machine,store,embedded}/**/*.test.ts',
-  'src/{archive,quorum,replication,backup,node,http,cli}/**/*.test.ts',
+  'src/*/{log/flush,embedded-log}/{power-cut,undone-*}.test.ts',
+  '{src,test}/**/flushes.test.ts',
+  '{src/*,test}/{io,log,state-machine,store,embedded-log}/**/*.test.ts',
+  '{src/*,test}/{archive,log-backup,quorum,replication,backup,node,http,cli}/**/*.test.ts',
   'test/cli/power-cut.test.ts',
   '{sim/{storage,embedded,compaction},test/storage}/*.test.ts',
 ]

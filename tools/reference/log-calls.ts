@@ -12,12 +12,12 @@ export interface LogCall {
 
 /** These files pass on the lines of others, so their calls name no event. */
 const FORWARDERS = new Set([
-  'src/coordinators/runtime/shard-driver.ts',
-  'src/io/log-limiter.ts',
-  'src/io/node/telemetry.ts',
-  'src/node/reports/event-log.ts',
-  'src/node/reports/log-allowances.ts',
-  'src/node/config/log-levels.ts',
+  'src/broker/coordinators/runtime/shard-driver.ts',
+  'src/foundation/io/log-limiter.ts',
+  'src/foundation/io/node/telemetry.ts',
+  'src/app/node/reports/event-log.ts',
+  'src/app/node/reports/log-allowances.ts',
+  'src/app/node/config/log-levels.ts',
 ])
 
 /** Throws for a call whose event, level or fields it cannot read, because the page would miss them. */

@@ -1,10 +1,10 @@
 /** What each log event means. It is kept here so that a node need not load it. */
-import type { LogLevel } from '../../src/io/index.ts'
-import type { BrokerChange } from '../../src/node/reports/cluster-events.ts'
-import type { ChangeKind } from '../../src/node/reports/changes.ts'
-import type { Role } from '../../src/quorum/core/state.ts'
-import type { IsrProposal } from '../../src/replication/leader/isr.ts'
-import type { FrameProblem } from '../../src/rpc/index.ts'
+import type { LogLevel } from '#foundation/io'
+import type { FrameProblem } from '#kafka/rpc'
+import type { ChangeKind } from '../../src/app/node/reports/changes.ts'
+import type { BrokerChange } from '../../src/app/node/reports/cluster-events.ts'
+import type { Role } from '../../src/broker/quorum/core/state.ts'
+import type { IsrProposal } from '../../src/broker/replication/leader/isr.ts'
 
 /** A warning or an error also says what an operator should do, if only that there is nothing. */
 export type Meaning = readonly [meaning: string, action?: string]

@@ -1,6 +1,6 @@
 /** The operator's requests. Each is repeated until it is answered, also across a power cut. */
-import type { TopicPartition, Uuid } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
+import type { TopicPartition, Uuid } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
 import { expectOneOf } from '../transactions/requests.ts'
 import type { Router } from '../transactions/router.ts'
 

@@ -1,6 +1,6 @@
 /** The operations at which the power cuts aim, and what the cluster has reported as done. */
-import { present } from '../../../src/base/index.ts'
-import type { Prng, TopicPartition, Uuid } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
+import type { Prng, TopicPartition, Uuid } from '#foundation/base'
 import type { Poller } from '../../poller.ts'
 import { Violation } from '../../violation.ts'
 import { withRack } from '../racks.ts'

@@ -1,5 +1,5 @@
 /** What a seed decides whose power cuts are aimed at the steps of operations. */
-import { World } from '../../index.ts'
+import { World } from '#foundation/simulated'
 import type { ProfileBounds } from '../../seeds.ts'
 import { drawOfSize, withDefaultTimeouts } from '../profile.ts'
 import type { ClusterProfile, NodePlan } from '../profile.ts'

@@ -1,5 +1,5 @@
 /** Cuts the power of all nodes soon after a step of an operation. */
-import type { Prng } from '../../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import type { ClusterProfile } from '../profile.ts'
 import type { ClusterScene } from '../scene.ts'
 

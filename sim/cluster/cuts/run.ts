@@ -2,7 +2,7 @@
  * Runs one seed with aimed power cuts. In each round clients write, an operator changes partitions,
  * and all nodes lose power. What was on disk must survive, and what was reported as done stays done.
  */
-import type { Trace } from '../../index.ts'
+import type { Trace } from '#foundation/simulated'
 import type { ClusterProfile } from '../profile.ts'
 import { Scenario } from '../scenario.ts'
 import { Operator } from './operator.ts'

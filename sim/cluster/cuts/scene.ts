@@ -1,6 +1,6 @@
 /** What all parts of a run with aimed power cuts share, and what they see inside the nodes. */
-import type { TopicPartition } from '../../../src/base/index.ts'
-import type { PartitionImage } from '../../../src/metadata/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import type { PartitionImage } from '#kafka/metadata'
 import type { ClusterProfile } from '../profile.ts'
 import { promisesFlush } from '../racks.ts'
 import { ClusterScene } from '../scene.ts'

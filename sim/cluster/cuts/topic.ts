@@ -1,7 +1,7 @@
 /** A topic with one partition: its client, which writes and commits, and what must survive a power cut. */
-import type { TopicPartition } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { Violation } from '../../violation.ts'
 import { checkTrouble } from '../operation.ts'
 import { endOffset, fetchRecords, stableOffset, startOffset } from '../transactions/requests.ts'

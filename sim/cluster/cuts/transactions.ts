@@ -2,11 +2,11 @@
  * Cuts the power of all nodes under transactions, with default settings. Each transaction stays or
  * goes as a whole, a confirmed one stays, and none blocks its readers.
  */
-import { present } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import { World } from '../../index.ts'
-import type { Trace } from '../../index.ts'
+import { present } from '#foundation/base'
+import { World } from '#foundation/simulated'
+import type { Trace } from '#foundation/simulated'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import type { ProfileBounds, Simulation } from '../../seeds.ts'
 import { describeCluster, drawOfSize } from '../profile.ts'
 import type { ClusterProfile } from '../profile.ts'

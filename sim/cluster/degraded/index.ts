@@ -5,10 +5,10 @@
  * which must not. The others add both faults to those of the cluster profile, whose promises about
  * records must hold whatever the verdicts are.
  */
-import { present } from '../../../src/base/index.ts'
-import { failureOf } from '../../../src/world/index.ts'
-import { World } from '../../index.ts'
-import type { Trace } from '../../index.ts'
+import { present } from '#foundation/base'
+import { failureOf } from '#foundation/simulated'
+import { World } from '#foundation/simulated'
+import type { Trace } from '#foundation/simulated'
 import { outcomeOf } from '../../seeds.ts'
 import type { Outcome, Simulation } from '../../seeds.ts'
 import { describeCluster, drawOfSize, LOG_DIR, withDefaultTimeouts } from '../profile.ts'

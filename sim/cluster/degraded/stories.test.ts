@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { Trace } from '#foundation/simulated'
 import { byDepth } from '../../../test/harness/depth.ts'
-import { Trace } from '../../index.ts'
 import { runStory } from './index.ts'
 import type { StoryPlan } from './index.ts'
 import { STORIES } from './stories.ts'

@@ -1,6 +1,6 @@
 /** One story for each limit on leaving the ISR because of a degraded disk. */
-import { present } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
+import { present } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
 import { Violation } from '../../violation.ts'
 import type { ClusterNode } from '../cluster.ts'
 import { LOG_DIR } from '../profile.ts'

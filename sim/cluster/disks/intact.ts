@@ -1,5 +1,5 @@
 /** The condition under which the simulator may take records from a disk: every other copy is intact. */
-import type { RunningNode } from '../../../src/node/index.ts'
+import type { RunningNode } from '#app/node'
 import type { Cluster } from '../cluster.ts'
 
 /**

@@ -15,9 +15,9 @@
  * start within a second, and the nemesis rests until the cluster is whole. Only the node with the
  * loss may go down again meanwhile.
  */
-import type { Prng } from '../../../src/base/index.ts'
-import { METADATA_LOG_DIRECTORY } from '../../../src/quorum/index.ts'
-import type { DiskSnapshot } from '../../../src/world/index.ts'
+import type { Prng } from '#foundation/base'
+import type { DiskSnapshot } from '#foundation/simulated'
+import { METADATA_LOG_DIRECTORY } from '#broker/quorum'
 import type { SimClient } from '../../client.ts'
 import { Violation } from '../../violation.ts'
 import type { Cluster, ClusterNode } from '../cluster.ts'

@@ -1,7 +1,4 @@
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../src/protocol/index.ts'
+import { AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse } from '#kafka/protocol'
 import { checkTrouble, defineOperation } from '../operation.ts'
 import type { ClusterOperation } from '../operation.ts'
 

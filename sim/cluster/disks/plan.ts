@@ -1,5 +1,5 @@
 /** What a seed decides about disks that lose what they had stored. `losses.ts` has the faults. */
-import { World } from '../../index.ts'
+import { World } from '#foundation/simulated'
 import { LOG_DIR } from '../profile.ts'
 import type { ClusterProfile } from '../profile.ts'
 

@@ -15,7 +15,7 @@ import {
   InitProducerIdResponse,
   MetadataRequest,
   MetadataResponse,
-} from '../../../src/protocol/index.ts'
+} from '#kafka/protocol'
 import { anyNode, checkTrouble, defineOperation } from '../operation.ts'
 import type { Producer } from '../producer.ts'
 import type { Target, TopicName, TopicShadow } from '../shadow.ts'

@@ -1,4 +1,4 @@
-import { errorCodes, FetchRequest, FetchResponse } from '../../../src/protocol/index.ts'
+import { errorCodes, FetchRequest, FetchResponse } from '#kafka/protocol'
 import { fetchedOf, readFetched } from '../../storage/fetching.ts'
 import { checkTrouble, defineOperation } from '../operation.ts'
 import type { Target } from '../shadow.ts'

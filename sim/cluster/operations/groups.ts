@@ -1,4 +1,6 @@
 /** Finds group coordinators, and commits and fetches offsets. */
+import type { Prng } from '#foundation/base'
+import type { Draft } from '#kafka/codec'
 import {
   errorCodes,
   FindCoordinatorRequest,
@@ -7,9 +9,7 @@ import {
   OffsetCommitResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-} from '../../../src/protocol/index.ts'
-import type { Prng } from '../../../src/base/index.ts'
-import type { Draft } from '../../../src/wire/index.ts'
+} from '#kafka/protocol'
 import { GROUPS } from '../../storage/group-shadow.ts'
 import type { CommittedOffset } from '../../storage/group-shadow.ts'
 import { fetchedOffset } from '../../storage/operations/fetch-offset.ts'

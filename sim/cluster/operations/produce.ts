@@ -1,5 +1,5 @@
-import { errorCodes, ProduceRequest, ProduceResponse } from '../../../src/protocol/index.ts'
-import type { Decoded, Draft } from '../../../src/wire/index.ts'
+import type { Decoded, Draft } from '#kafka/codec'
+import { errorCodes, ProduceRequest, ProduceResponse } from '#kafka/protocol'
 import { encodeBatch } from '../../storage/batch.ts'
 import type { Sender, SentBatch } from '../../storage/batch.ts'
 import type { BatchShadow } from '../../storage/partition-shadow.ts'

@@ -1,5 +1,5 @@
-import type { Prng, TopicPartition } from '../../../src/base/index.ts'
-import { errorCodes } from '../../../src/protocol/index.ts'
+import type { Prng, TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { offsetOf } from './ledger.ts'
 import type { Entry, Ledger } from './ledger.ts'
 import { FIRST, PARTITIONS, TIMEOUT_CHECK_MS } from './plan.ts'

@@ -4,8 +4,8 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { FIRST } from './plan.ts'
 import { fetchRecords } from './requests.ts'
 import { groupShard } from './router.ts'

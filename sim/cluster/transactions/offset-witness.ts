@@ -1,4 +1,4 @@
-import * as kafka from '../../../src/protocol/index.ts'
+import * as kafka from '#kafka/protocol'
 import { CommittedOffset, MADE_UP_OFFSET } from '../../storage/group-shadow.ts'
 import { FIRST } from './plan.ts'
 import { expectOneOf } from './requests.ts'

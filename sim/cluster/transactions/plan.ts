@@ -1,6 +1,6 @@
 /** What a seed decides about its transactions. */
-import type { TopicPartition } from '../../../src/base/index.ts'
-import { World } from '../../index.ts'
+import type { TopicPartition } from '#foundation/base'
+import { World } from '#foundation/simulated'
 
 export const TOPIC = 'accounts'
 /** Groups commit their offsets for this partition. */

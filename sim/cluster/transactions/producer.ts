@@ -1,6 +1,6 @@
-import * as kafka from '../../../src/protocol/index.ts'
-import type { TopicPartition } from '../../../src/base/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { groupShard, transactionShard } from './router.ts'
 import type { Router } from './router.ts'
 

@@ -5,7 +5,7 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
-import { errorCodes } from '../../../src/protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
 import { FIRST } from './plan.ts'
 import type { TransactionalProducer } from './producer.ts'
 import { play } from './scene.ts'

@@ -1,6 +1,6 @@
-import type { TopicPartition } from '../../../src/base/index.ts'
-import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
-import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/metadata/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import type { Message } from '#kafka/codec'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '#kafka/metadata'
 import {
   errorCodes,
   FetchRequest,
@@ -8,8 +8,8 @@ import {
   FindCoordinatorResponse,
   MetadataRequest,
   MetadataResponse,
-} from '../../../src/protocol/index.ts'
-import type { Message } from '../../../src/wire/index.ts'
+} from '#kafka/protocol'
+import { coordinatorPartition } from '#broker/coordinators/runtime'
 import type { SimClient } from '../../client.ts'
 import { Violation } from '../../violation.ts'
 import { isTrouble } from '../operation.ts'

@@ -4,8 +4,8 @@
  * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
-import { ZERO_UUID } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
 import { setConfig } from '../cuts/admin.ts'
 import { LOG_DIR } from '../profile.ts'
 import { FIRST, TOPIC } from './plan.ts'

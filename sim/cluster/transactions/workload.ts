@@ -6,8 +6,8 @@
  * every transaction ends, the last stable offset reaches the high watermark, and each transaction
  * is there with all its records and offsets or with none.
  */
-import type { Prng } from '../../../src/base/index.ts'
-import type { World } from '../../index.ts'
+import type { Prng } from '#foundation/base'
+import type { World } from '#foundation/simulated'
 import type { SimClient } from '../../client.ts'
 import type { ClusterProfile } from '../profile.ts'
 import { clientOf } from '../workload.ts'

@@ -2,8 +2,8 @@
  * A member of the classic protocol, eager or cooperative (KIP-429). It does not know whether its
  * group is a classic one, or a consumer group that serves it the same requests.
  */
-import * as kafka from '../../../src/protocol/index.ts'
-import type { Decoded } from '../../../src/wire/index.ts'
+import type { Decoded } from '#kafka/codec'
+import * as kafka from '#kafka/protocol'
 import { byTopic, CONSUMER_GROUP, keyOf, ORDERS, REQUEST_MS } from '../scene.ts'
 import type { Scene } from '../scene.ts'
 import { isWithin } from '../sets.ts'

@@ -2,10 +2,10 @@
  * Commits offsets in the name of present and former owners, over a connection of its own. To the
  * coordinator these are commits that were on their way while heartbeats went on.
  */
-import * as kafka from '../../../src/protocol/index.ts'
+import * as kafka from '#kafka/protocol'
 import { isTrouble } from '../../cluster/operation.ts'
-import { expectOneOf } from '../../cluster/transactions/requests.ts'
 import type { GroupMember } from '../../cluster/transactions/producer.ts'
+import { expectOneOf } from '../../cluster/transactions/requests.ts'
 import { groupShard } from '../../cluster/transactions/router.ts'
 import { Violation } from '../../violation.ts'
 import { byTopic, keyOf, partitionOf } from '../scene.ts'

@@ -1,6 +1,6 @@
 /** A consumer of the new protocol (KIP-848). It sends all fields when it joins and after any error. */
-import * as kafka from '../../../src/protocol/index.ts'
-import type { Decoded } from '../../../src/wire/index.ts'
+import type { Decoded } from '#kafka/codec'
+import * as kafka from '#kafka/protocol'
 import { Violation } from '../../violation.ts'
 import { byTopic, CONSUMER_GROUP, ORDERS, partitionOf } from '../scene.ts'
 import { TOPIC_LISTS } from './member.ts'

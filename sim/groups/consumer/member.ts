@@ -1,5 +1,5 @@
 /** What the members of consumer groups and streams groups have in common: partitions, a lease, and the ways to misbehave. */
-import { errorName } from '../../../src/protocol/index.ts'
+import { errorName } from '#kafka/protocol'
 import { isTrouble } from '../../cluster/operation.ts'
 import { groupShard } from '../../cluster/transactions/router.ts'
 import { Violation } from '../../violation.ts'

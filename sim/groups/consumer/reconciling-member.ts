@@ -3,8 +3,8 @@
  * Java's clients: it sends more when it joins and after any error, names what it has when it has
  * reconciled, and otherwise sends bare heartbeats.
  */
-import { randomUuid } from '../../../src/base/index.ts'
-import { errorCodes } from '../../../src/protocol/index.ts'
+import { randomUuid } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { Violation } from '../../violation.ts'
 import { isSame, isWithin } from '../sets.ts'
 import { SimulatedMember } from './member.ts'

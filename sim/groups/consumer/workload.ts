@@ -5,7 +5,7 @@
  * commit is taken, a former owner's is refused, and none that was acknowledged is lost. After the
  * faults every member reaches its target, and every partition that somebody reads has an owner.
  */
-import * as kafka from '../../../src/protocol/index.ts'
+import * as kafka from '#kafka/protocol'
 import { CONSUMER_GROUP, keyOf, ORDERS, partitionOf } from '../scene.ts'
 import type { Caller, Scene } from '../scene.ts'
 import { isSame } from '../sets.ts'

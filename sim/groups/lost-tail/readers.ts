@@ -1,8 +1,8 @@
 /** Readers that keep no position of their own: each goes on from what the cluster has stored. */
-import type { TopicPartition } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { readRecords, wholeBatches } from '../../../src/records/index.ts'
-import type { RecordView } from '../../../src/records/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
+import { readRecords, wholeBatches } from '#kafka/records'
+import type { RecordView } from '#kafka/records'
 import { endOffset, expectOneOf, fetchRecords } from '../../cluster/transactions/requests.ts'
 import { groupShard } from '../../cluster/transactions/router.ts'
 import type { Caller } from '../scene.ts'

@@ -5,8 +5,8 @@
  * No record that is acknowledged after a cut is hidden from a reader. And none that a reader has
  * finished comes again, so a position goes back only as far as the log has.
  */
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import { endOffset } from '../../cluster/transactions/requests.ts'
 import { Violation } from '../../violation.ts'
 import { addTopic } from '../admin.ts'

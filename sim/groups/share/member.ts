@@ -1,6 +1,6 @@
 /** A member of the share group: one loop sends heartbeats, and one for each node works on records. */
-import { randomUuid } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
+import { randomUuid } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
 import { isTrouble } from '../../cluster/operation.ts'
 import { expectOneOf } from '../../cluster/transactions/requests.ts'
 import { groupShard } from '../../cluster/transactions/router.ts'

@@ -2,10 +2,10 @@
  * A member's share session with one node (KIP-932). As in Java's client, a session ends with any
  * error of a whole request, and what was fetched in it can then no longer be acknowledged.
  */
-import type { Uuid } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { isControl, readRecords, wholeBatches } from '../../../src/records/index.ts'
-import type { Decoded } from '../../../src/wire/index.ts'
+import type { Uuid } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
+import * as kafka from '#kafka/protocol'
+import { isControl, readRecords, wholeBatches } from '#kafka/records'
 import { isTrouble } from '../../cluster/operation.ts'
 import { expectOneOf } from '../../cluster/transactions/requests.ts'
 import { Violation } from '../../violation.ts'

@@ -6,10 +6,10 @@
  * open or aborted transaction is delivered. After the faults no record stays locked, each one is
  * accepted or dead, and each dead one has its dead letter.
  */
-import type { TopicPartition } from '../../../src/base/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import type { RecordView } from '../../../src/records/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { RecordView } from '#kafka/records'
 import { endOffset, fetchRecords } from '../../cluster/transactions/requests.ts'
 import { DEAD_LETTERS, JOBS, keyOf, SHARE_GROUP } from '../scene.ts'
 import type { Caller, Scene } from '../scene.ts'

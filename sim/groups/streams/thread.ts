@@ -2,8 +2,8 @@
  * A member of a streams group (KIP-1071), which is one thread of Kafka Streams. It describes itself
  * and its topology only when it joins. After an error it names just its tasks.
  */
-import * as kafka from '../../../src/protocol/index.ts'
-import type { Decoded } from '../../../src/wire/index.ts'
+import type { Decoded } from '#kafka/codec'
+import * as kafka from '#kafka/protocol'
 import { Violation } from '../../violation.ts'
 import type { Seat } from '../consumer/member.ts'
 import { ReconcilingMember } from '../consumer/reconciling-member.ts'

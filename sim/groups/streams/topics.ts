@@ -1,5 +1,5 @@
 /** The streams group's topics: what an administrator does to them, and the check of those that brokers create. */
-import * as kafka from '../../../src/protocol/index.ts'
+import * as kafka from '#kafka/protocol'
 import { Violation } from '../../violation.ts'
 import { addPartition, addTopic } from '../admin.ts'
 import type { StreamsPlan } from '../profile.ts'

@@ -5,7 +5,7 @@
  * of the consumer group. After the faults the internal topics exist, every task is active and has its
  * standbys, and every member knows where they all are.
  */
-import * as kafka from '../../../src/protocol/index.ts'
+import * as kafka from '#kafka/protocol'
 import { groupShard } from '../../cluster/transactions/router.ts'
 import { addTopic } from '../admin.ts'
 import { Commits } from '../consumer/commits.ts'

@@ -12,7 +12,7 @@ export const abortedOffsetsStayPending: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/groups/offsets/stored.ts',
+      file: 'src/broker/coordinators/groups/offsets/stored.ts',
       find: 'this.#pending.delete(producerId)',
       replace: 'if (isCommit) this.#pending.delete(producerId)',
     },

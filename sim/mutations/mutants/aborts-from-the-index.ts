@@ -12,7 +12,7 @@ export const abortsFromTheIndex: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/read/aborts.ts',
+      file: 'src/storage/log/read/aborts.ts',
       find: '  let aborted = scan.overlapping(offset, offsetEnd)\n',
       replace: `  let aborted = []
   for (const { baseOffset } of log.segments)

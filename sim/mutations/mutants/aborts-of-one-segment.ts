@@ -11,7 +11,7 @@ export const abortsOfOneSegment: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/read/aborts.ts',
+      file: 'src/storage/log/read/aborts.ts',
       find: 'return aborted?.map(',
       replace:
         'return aborted?.filter((txn) => segmentAt(log, txn.lastOffset) === segmentAt(log, offset)).map(',

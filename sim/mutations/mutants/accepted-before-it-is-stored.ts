@@ -11,7 +11,7 @@ export const acceptedBeforeItIsStored: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/partition-leader/share/share-partition-driver.ts',
+      file: 'src/broker/partition-leader/share/share-partition-driver.ts',
       find: '    this.#changed()\n    return this.#writer.stored()',
       replace: '    this.#changed()\n    return Promise.resolve(null)',
     },

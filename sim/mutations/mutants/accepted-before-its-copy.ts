@@ -11,7 +11,7 @@ export const acceptedBeforeItsCopy: Mutant = {
   seeds: 50,
   patches: [
     {
-      file: 'src/queue/worker/write-check.ts',
+      file: 'src/libraries/queue/worker/write-check.ts',
       find: 'await write()',
       replace: 'void write().catch(() => {})',
     },

@@ -11,7 +11,7 @@ export const ackBeforeTheFlush: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/flush/log-flush.ts',
+      file: 'src/storage/log/flush/log-flush.ts',
       find: 'await syncSegments(log)',
       replace: 'void syncSegments(log).catch(() => undefined)',
     },

@@ -11,7 +11,7 @@ export const acksAllMeansLeader: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/replication/leader/append.ts',
+      file: 'src/broker/replication/leader/append.ts',
       find: 'acks === -1 ? replica.highWatermark :',
       replace: 'acks === -1 ? replica.log.logEnd :',
     },

@@ -11,7 +11,7 @@ export const allowHidesDeny: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/security/acls/authorize.ts',
+      file: 'src/kafka/security/acls/authorize.ts',
       find: 'applying.find(({ permissionType }) => permissionType !== ALLOW) ?? ',
       replace: '',
     },

@@ -11,7 +11,7 @@ export const anyReplicaMayLead: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/controller/partitions/elections.ts',
+      file: 'src/broker/controller/partitions/elections.ts',
       find: `const any = election === 'unclean' ? replicas.find(canLead) : undefined`,
       replace: 'const any = replicas.find(canLead)',
     },

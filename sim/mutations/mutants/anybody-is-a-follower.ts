@@ -10,7 +10,7 @@ export const anybodyIsAFollower: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/server/admission/caller.ts',
+      file: 'src/broker/server/admission/caller.ts',
       find: "registration?.epoch === replica.brokerEpoch ? 'follower' : 'node'",
       replace: "registration === undefined ? 'node' : 'follower'",
     },

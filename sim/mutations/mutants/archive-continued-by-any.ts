@@ -11,7 +11,7 @@ export const archiveContinuedByAny: Mutant = {
   seeds: 5,
   patches: [
     {
-      file: 'src/archive/archiver/line-finder.ts',
+      file: 'src/storage/archive/archiver/line-finder.ts',
       find: 'if (!hasPoints) return',
       replace: 'if (true) return',
     },

@@ -11,7 +11,7 @@ export const archiveMissesTombstone: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/archive/archiver/rules.ts',
+      file: 'src/storage/archive/archiver/rules.ts',
       find: 'return tombstoneMs !== null && nowMs - sinceMs >= tombstoneMs / 2',
       replace: 'return false',
     },

@@ -10,7 +10,7 @@ export const awayReplicaMissesTombstone: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/compaction/cleaner.ts',
+      file: 'src/storage/log/compaction/cleaner.ts',
       find: 'isFullyReplicated: isFullyReplicated(topic, partition)',
       replace: 'isFullyReplicated: true',
     },

@@ -11,7 +11,7 @@ export const backupKeepsErasedValues: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/backup/source/view.ts',
+      file: 'src/operations/backup/source/view.ts',
       find: 'cleanupCompact ? erasuresOf(id) : []',
       replace: '[]',
     },

@@ -10,7 +10,7 @@ export const batchPublishedAgain: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/outbox/publisher.ts',
+      file: 'src/libraries/store/outbox/publisher.ts',
       find: "batch?.mark === writer.mark ? batch.last : ''",
       replace: "''",
     },

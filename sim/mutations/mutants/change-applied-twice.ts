@@ -10,7 +10,7 @@ export const changeAppliedTwice: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/replicated/partition/sender.ts',
+      file: 'src/libraries/replicated-log/partition/sender.ts',
       find: '{ ...producer, codec: this.#codec }',
       replace: '{ codec: this.#codec }',
     },

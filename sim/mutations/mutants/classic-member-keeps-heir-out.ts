@@ -12,7 +12,7 @@ export const classicMemberKeepsHeirOut: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/epochs/members.ts',
+      file: 'src/broker/coordinators/groups/epochs/members.ts',
       find: 'former.current.epoch === AWAY || isClassic(former)',
       replace: 'former.current.epoch === AWAY',
     },

@@ -12,7 +12,7 @@ export const cleanMarkLeft: Mutant = {
   seeds: 500,
   patches: [
     {
-      file: 'src/log/dirs/log-dir.ts',
+      file: 'src/storage/log/dirs/log-dir.ts',
       find: 'await removeCleanShutdown(disk, this.path)',
       replace: '',
     },

@@ -15,7 +15,7 @@ export const cleaningIgnoresHolds: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/archive/holds.ts',
+      file: 'src/storage/archive/holds.ts',
       find: 'return alive.size > 0',
       replace: 'return false',
     },

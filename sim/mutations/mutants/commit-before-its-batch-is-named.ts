@@ -10,7 +10,7 @@ export const commitBeforeItsBatchIsNamed: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/outbox/publisher.ts',
+      file: 'src/libraries/store/outbox/publisher.ts',
       find: 'records, mark, named)',
       replace: 'records, mark, Promise.resolve())',
     },

@@ -9,7 +9,7 @@ export const committedOnOneDisk: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/quorum/core/leader.ts',
+      file: 'src/broker/quorum/core/leader.ts',
       find: 'Math.min(majorityEnd(ends), state.log.end)',
       replace: 'Math.min(Math.max(...ends), state.log.end)',
     },

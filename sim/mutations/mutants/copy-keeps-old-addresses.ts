@@ -10,7 +10,7 @@ export const copyKeepsOldAddresses: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/controller/active-controller-driver.ts',
+      file: 'src/broker/controller/active-controller-driver.ts',
       find: 'hasMoved?.(image)',
       replace: 'false',
     },

@@ -10,7 +10,7 @@ export const degradedDiskKeepsLeading: Mutant = {
   seeds: 5,
   patches: [
     {
-      file: 'src/node/cluster/degraded-disks.ts',
+      file: 'src/app/node/cluster/degraded-disks.ts',
       find: 'if (!this.#isClosed) this.#tick()',
       replace: '',
     },

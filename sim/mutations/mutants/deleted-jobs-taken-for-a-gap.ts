@@ -10,7 +10,7 @@ export const deletedJobsTakenForAGap: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/archive/archiver/followed-log.ts',
+      file: 'src/storage/archive/archiver/followed-log.ts',
       find: 'const offsetEnd = Math.min(start, expiredEnd)',
       replace: 'const offsetEnd = start',
     },

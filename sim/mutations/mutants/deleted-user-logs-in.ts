@@ -11,7 +11,7 @@ export const deletedUserLogsIn: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/security/node/node-sasl.ts',
+      file: 'src/kafka/security/node/node-sasl.ts',
       find: 'this.#scramUsers?.image !== scram',
       replace: 'this.#scramUsers === null',
     },

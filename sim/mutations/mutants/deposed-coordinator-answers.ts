@@ -11,12 +11,12 @@ export const deposedCoordinatorAnswers: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/node/storage/partition-shard-log.ts',
+      file: 'src/app/node/storage/partition-shard-log.ts',
       find: 'return this.#opened !== null && (this.#opened.isLeaseExpired || !this.#opened.isUsable)',
       replace: 'return false',
     },
     {
-      file: 'src/node/storage/partition-shard-log.ts',
+      file: 'src/app/node/storage/partition-shard-log.ts',
       find: 'return this.#partition.leader?.lease.confirmLeadership(waitMsMax) ?? false',
       replace: 'return waitMsMax > 0',
     },

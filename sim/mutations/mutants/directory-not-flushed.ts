@@ -11,7 +11,7 @@ export const directoryNotFlushed: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/flush/directory-sync.ts',
+      file: 'src/storage/log/flush/directory-sync.ts',
       find: 'await parent.writer.syncDirectory(this.#path)',
       replace: '',
     },

@@ -12,7 +12,7 @@ export const divergenceNotSeen: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/follower/follower.ts',
+      file: 'src/broker/replication/follower/follower.ts',
       find: 'const lastFetchedEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1',
       replace: 'const lastFetchedEpoch = -1',
     },

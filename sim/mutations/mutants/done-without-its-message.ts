@@ -10,7 +10,7 @@ export const doneWithoutItsMessage: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/transaction.ts',
+      file: 'src/libraries/store/transaction.ts',
       find: "if (outcome !== 'removed') return",
       replace: "if (outcome === 'notFirst') return",
     },

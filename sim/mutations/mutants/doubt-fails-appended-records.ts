@@ -10,7 +10,7 @@ export const doubtFailsAppendedRecords: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/replication/leader/follower-monitor.ts',
+      file: 'src/broker/replication/leader/follower-monitor.ts',
       find: '    leader.proposeIsrChange(\n',
       replace: `    if (lease.isExpired) replica.failWaiters('leadershipLost')
     leader.proposeIsrChange(\n`,

@@ -11,7 +11,7 @@ export const earlierHangBlocksTheNext: Mutant = {
   seeds: 5,
   patches: [
     {
-      file: 'src/liveness/disk-health.ts',
+      file: 'src/broker/liveness/disk-health.ts',
       find: 'if (this.#hangsAlone(last, recentProbeMs)) return true',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const electionTimeoutNeverGrows: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/quorum/core/timeouts.ts',
+      file: 'src/broker/quorum/core/timeouts.ts',
       find: 'return Math.max(timeoutMultiplier, Math.min(2 ** (leaderlessEpochs - 1), FACTOR_MAX))',
       replace: 'return 1',
     },

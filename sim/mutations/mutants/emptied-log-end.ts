@@ -9,7 +9,7 @@ export const emptiedLogEnd: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/round.ts',
+      file: 'src/storage/log/compaction/round.ts',
       find: 'remainingBytes === 0',
       replace: 'false',
     },

@@ -10,7 +10,7 @@ export const emptyReplicasLead: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/replication/log-verification/unverified-replica.ts',
+      file: 'src/broker/replication/log-verification/unverified-replica.ts',
       find: 'lacksDurableRecords: logEnd < input.flushedCommittedEndBeforeLoss,',
       replace: 'lacksDurableRecords: false,',
     },

@@ -11,7 +11,7 @@ export const epochsTakenForHistory: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/archive/archiver/line-finder.ts',
+      file: 'src/storage/archive/archiver/line-finder.ts',
       find: 'hasStamp(await this.#ancestry.stamps(), stamp)',
       replace: 'true',
     },

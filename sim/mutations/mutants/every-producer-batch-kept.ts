@@ -10,7 +10,7 @@ export const everyProducerBatchKept: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/last-batches.ts',
+      file: 'src/storage/log/compaction/last-batches.ts',
       find: 'return this.#lastOffsets.has(lastOffsetOf(header))',
       replace: 'return header.producerId >= 0',
     },

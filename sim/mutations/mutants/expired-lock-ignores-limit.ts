@@ -11,17 +11,17 @@ export const expiredLockIgnoresLimit: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/partition-leader/share/window.ts',
+      file: 'src/broker/partition-leader/share/window.ts',
       find: '      this.counts.lockTimeouts += lengthOf(run)\n      this.#endLock(run, rules)',
       replace: '      this.#endLock(run, { ...rules, deliveriesMax: Infinity })',
     },
     {
-      file: 'src/partition-leader/share/window.ts',
+      file: 'src/broker/partition-leader/share/window.ts',
       find: '    const runs = this.#runs\n    this.#markExhaustedDead(rules)\n',
       replace: '    const runs = this.#runs\n',
     },
     {
-      file: 'src/partition-leader/share/window.ts',
+      file: 'src/broker/partition-leader/share/window.ts',
       find: "assert(range.deliveryCount <= rules.deliveriesMax, 'Cannot deliver beyond the limit')",
       replace: '',
     },

@@ -12,7 +12,7 @@ export const failedDirGoesOn: Mutant = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/dirs/dir-health.ts',
+      file: 'src/storage/log/dirs/dir-health.ts',
       find: '\n    return this.takeOffline(error)',
       replace: "\n    return new LogError('TOO_MANY_FILES', error.message, error)",
     },

@@ -12,7 +12,7 @@ export const failedFlushTriedAgain: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/log/flush/log-flush.ts',
+      file: 'src/storage/log/flush/log-flush.ts',
       find: 'segment.syncAppends()',
       replace: 'segment.syncAppends().catch(() => segment.log.sync())',
     },

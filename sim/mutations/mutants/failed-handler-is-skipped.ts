@@ -10,7 +10,7 @@ export const failedHandlerIsSkipped: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/delivery.ts',
+      file: 'src/libraries/store/delivery.ts',
       find: 'await handler(',
       replace: 'this.#position = transaction.position; await handler(',
     },

@@ -10,7 +10,7 @@ export const fencedMemberStaysOut: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/epochs/members.ts',
+      file: 'src/broker/coordinators/groups/epochs/members.ts',
       find: 'if (former.memberId === call.memberId) return null',
       replace:
         "if (former.memberId === call.memberId) return refusal('FENCED_MEMBER_EPOCH', 'Too old.')",

@@ -10,7 +10,7 @@ export const fencedWriterCommits: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/replicated/partition/fence.ts',
+      file: 'src/libraries/replicated-log/partition/fence.ts',
       find: 'this.#writers.end > this.writerEpoch + 1',
       replace: 'false',
     },

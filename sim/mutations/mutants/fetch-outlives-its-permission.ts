@@ -12,7 +12,7 @@ export const fetchOutlivesItsPermission: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/server/authorization.ts',
+      file: 'src/broker/server/authorization.ts',
       find: 'if (acls !== cachedAcls) errorCodeByTopic.clear()',
       replace: '',
     },

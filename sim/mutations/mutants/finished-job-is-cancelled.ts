@@ -11,7 +11,7 @@ export const finishedJobIsCancelled: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/queue/admin/acquired-ends.ts',
+      file: 'src/libraries/queue/admin/acquired-ends.ts',
       find: 'if (unproven().length === 0) return []',
       replace: 'return []',
     },

@@ -10,12 +10,12 @@ export const finishedJobsAreCounted: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/queue/admin/counts.ts',
+      file: 'src/libraries/queue/admin/counts.ts',
       find: 'from, unfinishedCount } of all',
       replace: 'from, unfinishedFrom, to } of all',
     },
     {
-      file: 'src/queue/admin/counts.ts',
+      file: 'src/libraries/queue/admin/counts.ts',
       find: 'Math.max(0, unfinishedCount - markedCount)',
       replace: 'Math.max(0, to - unfinishedFrom - markedCount)',
     },

@@ -13,7 +13,7 @@ export const firstOneBackLeads: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/controller/brokers/leaderships.ts',
+      file: 'src/broker/controller/brokers/leaderships.ts',
       find: 'lastLeader: isBack(partition, returned) ? leader : null,',
       replace: 'lastLeader: null,',
     },

@@ -13,7 +13,7 @@ export const flushCoversWhatCameLater: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/flush/log-flush.ts',
+      file: 'src/storage/log/flush/log-flush.ts',
       find: 'offsets.advanceDurableEnd(target)',
       replace: 'offsets.advanceDurableEnd(offsets.flushTarget())',
     },

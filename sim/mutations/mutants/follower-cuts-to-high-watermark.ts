@@ -12,7 +12,7 @@ export const followerCutsToHighWatermark: Mutant = {
   seeds: 300,
   patches: [
     {
-      file: 'src/replication/follower/follower.ts',
+      file: 'src/broker/replication/follower/follower.ts',
       find: 'await log.truncateTo(log.logEnd)',
       replace: 'await log.truncateTo(Math.min(log.logEnd, log.highWatermark))',
     },

@@ -16,7 +16,7 @@ export const followerSpeaksBeforeItsDisk: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/follower/follower.ts',
+      file: 'src/broker/replication/follower/follower.ts',
       find: 'return log.ackableOffset < log.logEnd',
       replace: 'return !log.config.flushBeforeAck && log.ackableOffset < log.logEnd',
     },

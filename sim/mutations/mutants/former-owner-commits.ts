@@ -10,7 +10,7 @@ export const formerOwnerCommits: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/epochs/offsets.ts',
+      file: 'src/broker/coordinators/groups/epochs/offsets.ts',
       find: 'if (epoch < current.epoch && hasHadAll) return 0',
       replace: 'if (epoch < current.epoch) return 0',
     },

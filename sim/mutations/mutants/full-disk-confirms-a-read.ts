@@ -10,7 +10,7 @@ export const fullDiskConfirmsARead: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/batch.ts',
+      file: 'src/libraries/store/batch.ts',
       find: "run.hasReadPending ? 'others' : 'state'",
       replace: "'state'",
     },

@@ -11,7 +11,7 @@ export const fullMapCommitsAbortedData: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/round.ts',
+      file: 'src/storage/log/compaction/round.ts',
       find: 'if (txn !== null) this.#abortedTransactions.add(txn)',
       replace:
         'if (txn !== null && this.#log.segments.some((one) => one.baseOffset === this.#log.compaction.firstDirtyOffset)) this.#abortedTransactions.add(txn)',

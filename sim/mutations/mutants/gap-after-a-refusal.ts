@@ -11,7 +11,7 @@ export const gapAfterARefusal: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/replication/leader/refused-batches.ts',
+      file: 'src/broker/replication/leader/refused-batches.ts',
       find: 'return isGap && isAfterRefusedBatch ? retriableRefusal(partition, header) : outcome',
       replace: 'return outcome',
     },

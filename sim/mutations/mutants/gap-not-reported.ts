@@ -11,7 +11,7 @@ export const gapNotReported: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/archive/archiver/mirror.ts',
+      file: 'src/storage/archive/archiver/mirror.ts',
       find: 'this.#closedGaps, found, keptSinceMs)',
       replace: 'this.#closedGaps, [], keptSinceMs)',
     },

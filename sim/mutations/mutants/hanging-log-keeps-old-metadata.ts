@@ -11,7 +11,7 @@ export const hangingLogKeepsOldMetadata: Mutant = {
   seeds: 5,
   patches: [
     {
-      file: 'src/quorum/bypass-driver.ts',
+      file: 'src/broker/quorum/bypass-driver.ts',
       find: 'this.#delivery.load(batches)',
       replace: 'batches.length = 0',
     },

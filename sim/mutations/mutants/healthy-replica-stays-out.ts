@@ -10,7 +10,7 @@ export const healthyReplicaStaysOut: Mutant = {
   seeds: 5,
   patches: [
     {
-      file: 'src/replication/disk-handover-driver.ts',
+      file: 'src/broker/replication/disk-handover-driver.ts',
       find: "replicasToRemain(hangsNow ? 'hanging' : 'slow', ",
       replace: 'replicasToRemain(cause, ',
     },

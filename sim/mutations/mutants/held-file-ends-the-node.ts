@@ -10,7 +10,7 @@ export const heldFileEndsTheNode: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/io/held-files.ts',
+      file: 'src/foundation/io/held-files.ts',
       find: 'const PATIENCE_MS = 60_000',
       replace: 'const PATIENCE_MS = 0',
     },

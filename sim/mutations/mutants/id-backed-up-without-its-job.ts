@@ -12,7 +12,7 @@ export const idBackedUpWithoutItsJob: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/backup/source/bounds.ts',
+      file: 'src/operations/backup/source/bounds.ts',
       find: '? QUEUE_STATES : OTHERS',
       replace: '? OTHERS : OTHERS',
     },

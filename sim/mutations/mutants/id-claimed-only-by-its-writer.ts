@@ -10,12 +10,12 @@ export const idClaimedOnlyByItsWriter: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/queue/state/machine.ts',
+      file: 'src/libraries/queue/state/machine.ts',
       find: 'nowMs: number): Verdict {\n  claim(state, job)\n',
       replace: 'nowMs: number): Verdict {\n',
     },
     {
-      file: 'src/queue/state/row-machine.ts',
+      file: 'src/libraries/queue/state/row-machine.ts',
       find: 'nowMs: number): Verdict {\n',
       replace:
         "nowMs: number): Verdict {\n  if (job.claim && !rowOfToken(state, job.id, job.claim.token)) return 'run'\n",

@@ -10,7 +10,7 @@ export const idsAgeByTheWallClock: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/stopwatch.ts',
+      file: 'src/libraries/store/stopwatch.ts',
       find: 'Math.min(this.runningMs, this.#clock.wallMs() - this.#wallMs)',
       replace: 'this.#clock.wallMs() - this.#wallMs',
     },

@@ -10,7 +10,7 @@ export const inboxIgnoresTimestamps: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/inbox/merge.ts',
+      file: 'src/libraries/store/inbox/merge.ts',
       find: 'a.timestampMs - b.timestampMs || ',
       replace: '',
     },

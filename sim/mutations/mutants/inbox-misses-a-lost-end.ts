@@ -10,7 +10,7 @@ export const inboxMissesALostEnd: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/replicated/topics/cluster-topics.ts',
+      file: 'src/libraries/replicated-log/topics/cluster-topics.ts',
       find: 'lastFetchedEpoch: epoch',
       replace: 'lastFetchedEpoch: -1',
     },

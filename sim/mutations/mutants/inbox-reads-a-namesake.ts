@@ -10,7 +10,7 @@ export const inboxReadsANamesake: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/inbox/inbox.ts',
+      file: 'src/libraries/store/inbox/inbox.ts',
       find: 'id === cursor.stored.topicId',
       replace: 'true',
     },

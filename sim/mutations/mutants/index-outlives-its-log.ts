@@ -11,7 +11,7 @@ export const indexOutlivesItsLog: Mutant = {
   seeds: 1000,
   patches: [
     {
-      file: 'src/log/recovery/recovery.ts',
+      file: 'src/storage/log/recovery/recovery.ts',
       find: 'segment.indexes.reset()\n      yield* segment.truncateIndexesTo(segment.baseOffset, OFF_EVENT_LOOP)',
       replace: 'yield* segment.truncateIndexesTo(Number.MAX_SAFE_INTEGER, OFF_EVENT_LOOP)',
     },

@@ -12,12 +12,12 @@ export const journalOutlivesItsTopic: Mutant = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/dirs/catalog.ts',
+      file: 'src/storage/log/dirs/catalog.ts',
       find: 'await dir.journal?.invalidate(name)',
       replace: '',
     },
     {
-      file: 'src/log/journal/replay.ts',
+      file: 'src/storage/log/journal/replay.ts',
       find: '(entry) => topicId === null || entry.topicId === ZERO_UUID || entry.topicId === topicId',
       replace: '() => true',
     },

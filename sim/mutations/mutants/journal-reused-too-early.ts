@@ -11,7 +11,7 @@ export const journalReusedTooEarly: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/journal/journaled-segments.ts',
+      file: 'src/storage/log/journal/journaled-segments.ts',
       find: 'return segment.isRemoved || segment.durability.syncedBytes >= positionEnd',
       replace: 'return segment.isRemoved || segment.sizeBytes >= positionEnd',
     },

@@ -10,7 +10,7 @@ export const keysOvertake: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/outbox/worker.ts',
+      file: 'src/libraries/store/outbox/worker.ts',
       find: 'this.#context.handler.concurrency > 1',
       replace: 'false',
     },

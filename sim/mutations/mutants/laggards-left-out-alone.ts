@@ -12,7 +12,7 @@ export const laggardsLeftOutAlone: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/leader/leader-state.ts',
+      file: 'src/broker/replication/leader/leader-state.ts',
       find: `        this.isr.isMaximalMember(follower.nodeId) ||
         (isCaughtUp`,
       replace: '        (isCaughtUp',

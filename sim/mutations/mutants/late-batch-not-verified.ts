@@ -12,7 +12,7 @@ export const lateBatchNotVerified: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/partition-leader/transactions/verifier.ts',
+      file: 'src/broker/partition-leader/transactions/verifier.ts',
       find: "!addsPartitions && !settings.get('transaction.partition.verification.enable')",
       replace: '!addsPartitions',
     },

@@ -11,7 +11,7 @@ export const lateCommitIsFatal: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/transactions/end.ts',
+      file: 'src/broker/coordinators/transactions/end.ts',
       find: 'const isTooLate = call.bumpsEpoch && call.isCommit',
       replace: 'const isTooLate = false',
     },

@@ -11,7 +11,7 @@ export const lateEndEndsTheNext: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/transactions/end.ts',
+      file: 'src/broker/coordinators/transactions/end.ts',
       find: 'const errorCode = checkProducer(txn, call)',
       replace: 'const errorCode = isOneEpochBehind(txn, call) ? 0 : checkProducer(txn, call)',
     },

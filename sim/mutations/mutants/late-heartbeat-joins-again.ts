@@ -10,7 +10,7 @@ export const lateHeartbeatJoinsAgain: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/heartbeat.ts',
+      file: 'src/broker/coordinators/groups/consumer/heartbeat.ts',
       find: "if ('errorCode' in member) return member",
       replace:
         "if ('errorCode' in member) {\n    const isLate = call.memberEpoch > 0 && call.topicPartitions === null\n    return isLate ? stay(step, beat, group, undefined) : member\n  }",

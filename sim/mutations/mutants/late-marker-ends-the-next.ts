@@ -11,7 +11,7 @@ export const lateMarkerEndsTheNext: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/partition-leader/transactions/marker-writer.ts',
+      file: 'src/broker/partition-leader/transactions/marker-writer.ts',
       find: 'if (isLateCopy(found, marker))',
       replace: 'if (false)',
     },

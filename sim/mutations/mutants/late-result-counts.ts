@@ -10,7 +10,7 @@ export const lateResultCounts: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/outbox/worker.ts',
+      file: 'src/libraries/store/outbox/worker.ts',
       find: 'if (signal.aborted) return',
       replace: '',
     },

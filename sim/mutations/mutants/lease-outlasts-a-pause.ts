@@ -10,7 +10,7 @@ export const leaseOutlastsAPause: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/outbox/lease.ts',
+      file: 'src/libraries/store/outbox/lease.ts',
       find: 'return this.#clock.monotonicMs() < this.#heldUntilMs',
       replace: 'return this.#claimedMs !== null',
     },

@@ -11,7 +11,7 @@ export const liveOffsetsDifferFromLog: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/runtime/shard-driver.ts',
+      file: 'src/broker/coordinators/runtime/shard-driver.ts',
       find: 'const transactionalProducerId = producer?.producerId ?? -1',
       replace: 'const transactionalProducerId = -1',
     },

@@ -10,7 +10,7 @@ export const lockWithoutATimer: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/partition-leader/share/share-partition-driver.ts',
+      file: 'src/broker/partition-leader/share/share-partition-driver.ts',
       find: '    this.#watchLocks()\n',
       replace: '    if (this.#writer.isPersisted) this.#watchLocks()\n',
     },

@@ -10,7 +10,7 @@ export const logOpensWithoutSegments: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/embedded/losses/opening.ts',
+      file: 'src/libraries/embedded-log/losses/opening.ts',
       find: 'hasLoss: loss !== null,\n    ignoresLoss,',
       replace: 'hasLoss: loss !== null,\n    ignoresLoss: !isMachine,',
     },

@@ -11,7 +11,7 @@ export const logStartForgotten: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/write/log-start.ts',
+      file: 'src/storage/log/write/log-start.ts',
       find: "if (!(await persistLogStart(log))) await log.env.checkpoints.write('logStart')",
       replace: 'void persistLogStart(log).catch(() => undefined)',
     },

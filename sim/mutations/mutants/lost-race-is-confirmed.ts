@@ -10,7 +10,7 @@ export const lostRaceIsConfirmed: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/store/appender.ts',
+      file: 'src/libraries/store/appender.ts',
       find: 'return winner.writer === writer && winner.serial === serial',
       replace: 'return true',
     },

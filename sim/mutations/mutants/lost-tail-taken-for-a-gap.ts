@@ -11,12 +11,12 @@ export const lostTailTakenForAGap: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/recovery/recovery.ts',
+      file: 'src/storage/log/recovery/recovery.ts',
       find: 'return !isContiguous ||',
       replace: 'return true ||',
     },
     {
-      file: 'src/log/damage/end-gaps.ts',
+      file: 'src/storage/log/damage/end-gaps.ts',
       find: 'if (endGaps === null || !mayHaveGapsIn(log) ||',
       replace: 'if (true ||',
     },

@@ -9,7 +9,7 @@ export const markerGoesBeforeItsData: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/compaction/record-filter.ts',
+      file: 'src/storage/log/compaction/record-filter.ts',
       find: ' || this.#context.retainedTransactions.has(header.producerId)',
       replace: '',
     },

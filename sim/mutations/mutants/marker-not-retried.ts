@@ -11,7 +11,7 @@ export const markerNotRetried: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/partition-leader/transactions/marker-sender.ts',
+      file: 'src/broker/partition-leader/transactions/marker-sender.ts',
       find: 'if (done.length < partitions.length)',
       replace: 'if (false)',
     },

@@ -9,7 +9,7 @@ export const markerTakenForAKey: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/record-filter.ts',
+      file: 'src/storage/log/compaction/record-filter.ts',
       find: 'if (isControl(header)) return this.#filterMarker(buffer, header, retainEmpty)',
       replace: '',
     },

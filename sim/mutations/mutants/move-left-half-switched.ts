@@ -11,7 +11,7 @@ export const moveLeftHalfSwitched: Mutant = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/moves/move-dir-registry.ts',
+      file: 'src/storage/log/moves/move-dir-registry.ts',
       find: 'if (marker === undefined || isTaken(name)) continue',
       replace: 'if (marker === undefined || name !== "") continue',
     },

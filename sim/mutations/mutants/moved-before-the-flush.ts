@@ -12,7 +12,7 @@ export const movedBeforeTheFlush: Mutant = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/moves/future-copy.ts',
+      file: 'src/storage/log/moves/future-copy.ts',
       find: 'await this.#copyBytes(file, output, copied, end, throttle)\n        await health.awaitOrTakeOffline(output.sync())',
       replace: 'await this.#copyBytes(file, output, copied, end, throttle)',
     },

@@ -11,7 +11,7 @@ export const movedGroupIsNotFound: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/heartbeat.ts',
+      file: 'src/broker/coordinators/groups/consumer/heartbeat.ts',
       find: 'api.refuse(call, outcome.errorCode)',
       replace: 'api.refuse(call, 69)',
     },

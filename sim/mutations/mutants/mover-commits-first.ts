@@ -10,7 +10,7 @@ export const moverCommitsFirst: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/queue/worker/delay-mover.ts',
+      file: 'src/libraries/queue/worker/delay-mover.ts',
       find: 'await Promise.all(writes)',
       replace: 'void Promise.allSettled(writes)',
     },

@@ -10,7 +10,7 @@ export const namesakeInheritsCheckpoint: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/dirs/checkpoints.ts',
+      file: 'src/storage/log/dirs/checkpoints.ts',
       find: 'async remove(name: string): Promise<void> {',
       replace: "async remove(name: string): Promise<void> {\n    if (name !== '') return",
     },

@@ -12,7 +12,7 @@ export const newLeaderShowsAll: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/leader/leader.ts',
+      file: 'src/broker/replication/leader/leader.ts',
       find: '    this.advanceHighWatermark()\n    if (replica.highWatermark >=',
       replace:
         '    if (log.logEnd > replica.highWatermark) replica.raiseHighWatermark(log.logEnd, 0)\n    this.advanceHighWatermark()\n    if (replica.highWatermark >=',

@@ -11,7 +11,7 @@ export const newcomerWinsEveryRace: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/store/appender.ts',
+      file: 'src/libraries/store/appender.ts',
       find: 'if (isPassedOver || !line',
       replace: 'if (!line',
     },

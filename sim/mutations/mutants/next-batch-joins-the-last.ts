@@ -12,12 +12,12 @@ export const nextBatchJoinsTheLast: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/partition-leader/transactions/verifier.ts',
+      file: 'src/broker/partition-leader/transactions/verifier.ts',
       find: 'known?.producerEpoch === producer.producerEpoch &&',
       replace: 'known !== null &&',
     },
     {
-      file: 'src/partition-leader/transactions/marker-writer.ts',
+      file: 'src/broker/partition-leader/transactions/marker-writer.ts',
       find: 'return hasOpenTransaction(partition, marker)',
       replace:
         'return hasOpenTransaction(partition, marker) && partition.log.producer(marker.producerId)?.producerEpoch === marker.producerEpoch',

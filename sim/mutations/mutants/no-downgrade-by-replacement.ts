@@ -13,7 +13,7 @@ export const noDowngradeByReplacement: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/classic-members.ts',
+      file: 'src/broker/coordinators/groups/consumer/classic-members.ts',
       find: 'last.afterAppend((next) => downgradeIfAllClassic(next, group))',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const noRacksTakenForMany: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/metadata/configs/flush-rules.ts',
+      file: 'src/kafka/metadata/configs/flush-rules.ts',
       find: "if (!hasEnoughRacks(racks)) return 'fewRacks'",
       replace: 'if (!hasEnoughRacks(racks)) return null',
     },

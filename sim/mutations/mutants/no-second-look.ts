@@ -10,7 +10,7 @@ export const noSecondLook: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/backup/source/bounds.ts',
+      file: 'src/operations/backup/source/bounds.ts',
       find: 'if (end !== ends.get(one)) isStill = false',
       replace: '',
     },

@@ -11,12 +11,12 @@ export const offsetAckedBeforeCommit: Mutant = {
   seeds: 120,
   patches: [
     {
-      file: 'src/coordinators/runtime/shard-driver.ts',
+      file: 'src/broker/coordinators/runtime/shard-driver.ts',
       find: 'if (errorCode !== 0 || this.#committedEnd >= this.#appliedEnd) return done(errorCode)',
       replace: 'if (errorCode !== 0 || this.#appliedEnd >= 0) return done(errorCode)',
     },
     {
-      file: 'src/coordinators/runtime/shard-driver.ts',
+      file: 'src/broker/coordinators/runtime/shard-driver.ts',
       find: 'errorCode !== 0 || neededEnd <= this.#committedEnd',
       replace: 'neededEnd >= 0',
     },

@@ -10,7 +10,7 @@ export const offsetOutlivesItsRecords: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/coordinators/groups/offsets/history.ts',
+      file: 'src/broker/coordinators/groups/offsets/history.ts',
       find: 'if (end >= offset) return true',
       replace: 'if (end >= 0) return true',
     },

@@ -11,7 +11,7 @@ export const offsetsFlushedBeforeOutput: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/metadata/configs/flush-rules.ts',
+      file: 'src/kafka/metadata/configs/flush-rules.ts',
       find: 'name === SHARE_STATE_TOPIC) return null',
       replace: "name === SHARE_STATE_TOPIC) return 'oneRack'",
     },

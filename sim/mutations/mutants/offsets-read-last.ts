@@ -11,7 +11,7 @@ export const offsetsReadLast: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/backup/source/bounds.ts',
+      file: 'src/operations/backup/source/bounds.ts',
       find: '[OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, LOGS, OTHERS, CHUNKS, SCHEMAS_TOPIC]',
       replace:
         '[SHARE_STATE_TOPIC, QUEUE_STATES, LOGS, OTHERS, CHUNKS, SCHEMAS_TOPIC, OFFSETS_TOPIC]',

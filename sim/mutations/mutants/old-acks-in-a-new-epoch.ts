@@ -12,13 +12,13 @@ export const oldAcksInANewEpoch: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/replication/leader/leader.ts',
+      file: 'src/broker/replication/leader/leader.ts',
       find: `
     if (!leadsNextEpoch) this.replica.failWaiters('leadershipLost')`,
       replace: '',
     },
     {
-      file: 'src/replication/follower/follower.ts',
+      file: 'src/broker/replication/follower/follower.ts',
       find: `    this.listener?.remove(this)
     this.replica.failWaiters('leadershipLost')`,
       replace: '    this.listener?.remove(this)',

@@ -10,7 +10,7 @@ export const oldEpochCommittedByCount: Mutant = {
   seeds: 500,
   patches: [
     {
-      file: 'src/quorum/core/leader.ts',
+      file: 'src/broker/quorum/core/leader.ts',
       find: 'if (reached <= role.epochStart || reached <= known) return',
       replace: 'if (reached <= known) return',
     },

@@ -10,7 +10,7 @@ export const oldOnlyVoterLeads: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/quorum/copies/rules.ts',
+      file: 'src/broker/quorum/copies/rules.ts',
       find: 'if (!isAhead && (!hasGrown || hasShrunk)) return null',
       replace: 'return null',
     },

@@ -14,7 +14,7 @@ export const oldTimestampExpiresAtOnce: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/write/retention.ts',
+      file: 'src/storage/log/write/retention.ts',
       find: 'Math.max(maxTimestampMs, segment.lastAppendWallMs())',
       replace: 'maxTimestampMs',
     },

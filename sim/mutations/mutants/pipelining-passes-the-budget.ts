@@ -11,7 +11,7 @@ export const pipeliningPassesTheBudget: Mutant = {
   seeds: 5,
   patches: [
     {
-      file: 'src/server/admission/request-memory.ts',
+      file: 'src/broker/server/admission/request-memory.ts',
       find: 'if (isPipelined && !pool.canGrantWithoutBorrowing(costBytes)) return false',
       replace: 'if (isPipelined) return true',
     },

@@ -11,7 +11,7 @@ export const preparedForEver: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/transactions/machine.ts',
+      file: 'src/broker/coordinators/transactions/machine.ts',
       find: 'awaitDecisions(step, prepared)',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const producerIdsGivenAgain: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/backup/restore/metadata.ts',
+      file: 'src/operations/backup/restore/metadata.ts',
       find: '{ brokerId: -1, nextProducerId }',
       replace: '{ brokerId: -1, nextProducerId: image.producerIds.next }',
     },

@@ -9,7 +9,7 @@ export const producersForgotten: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/recovery/recovery.ts',
+      file: 'src/storage/log/recovery/recovery.ts',
       find: 'return this.#replay(header, buffer)',
       replace: 'return null',
     },

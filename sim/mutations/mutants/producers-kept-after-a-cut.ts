@@ -11,7 +11,7 @@ export const producersKeptAfterACut: Mutant = {
   seeds: 500,
   patches: [
     {
-      file: 'src/log/write/truncate.ts',
+      file: 'src/storage/log/write/truncate.ts',
       find: 'await runReadsAsync(reloadProducers(log, logEnd))',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const queueSkipsAfterALostTail: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/coordinators/share-state/history.ts',
+      file: 'src/broker/coordinators/share-state/history.ts',
       find: 'if (end >= reachOf(seen)) return',
       replace: 'if (end >= 0) return',
     },

@@ -11,7 +11,7 @@ export const readBeyondStableOffset: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/replication/partition.ts',
+      file: 'src/broker/replication/partition.ts',
       find: 'spec.readCommitted ? this.lastStableOffset : this.highWatermark',
       replace: 'this.highWatermark',
     },

@@ -10,7 +10,7 @@ export const readFailsDuringSwap: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/partition-log.ts',
+      file: 'src/storage/log/partition-log.ts',
       find: 'runningSwap !== null && offset < runningSwap.offsetEnd',
       replace: 'false',
     },

@@ -14,7 +14,7 @@ export const readOnlyLogRunsAhead: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/embedded/read-only/log.ts',
+      file: 'src/libraries/embedded-log/read-only/log.ts',
       find: 'if (this.#isDurable && segments.size > 0) await',
       replace: 'if (false) await',
     },

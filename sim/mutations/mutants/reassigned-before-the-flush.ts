@@ -10,12 +10,12 @@ export const reassignedBeforeTheFlush: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/metadata/configs/flush-rules.ts',
+      file: 'src/kafka/metadata/configs/flush-rules.ts',
       find: 'addingReplicas.length + removingReplicas.length > 0',
       replace: 'false',
     },
     {
-      file: 'src/replication/follower/follower.ts',
+      file: 'src/broker/replication/follower/follower.ts',
       find: 'return this.#flushOnceCaughtUp(wasBehind, highWatermark)',
       replace: "return 'ok'",
     },

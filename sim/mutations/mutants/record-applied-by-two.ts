@@ -10,7 +10,7 @@ export const recordAppliedByTwo: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/inbox/applier.ts',
+      file: 'src/libraries/store/inbox/applier.ts',
       find: 'if (own.get(inbox.table, String(cursor.partition)) !== cursor.text) return undefined',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const redeliveredJobRunsInPlace: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/queue/worker/leader-session.ts',
+      file: 'src/libraries/queue/worker/leader-session.ts',
       find: 'const { offset, deliveryCount, leaderEpoch, unreadable } = acquired',
       replace:
         'const { offset, deliveryCount, leaderEpoch, unreadable } = { ...acquired, deliveryCount: 1 }',

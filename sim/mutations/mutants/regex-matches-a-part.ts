@@ -10,7 +10,7 @@ export const regexMatchesAPart: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/regex.ts',
+      file: 'src/broker/coordinators/groups/consumer/regex.ts',
       find: 'last?.pattern ?? compileRe2(regex)',
       replace: 'last?.pattern ?? compileRe2(`.*(${regex}).*`)',
     },

@@ -11,7 +11,7 @@ export const registryForgetsHighestId: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/registry/store/state.ts',
+      file: 'src/broker/registry/store/state.ts',
       find: 'Math.max(this.highestId, this.mark.highestId)',
       replace: 'this.highestId',
     },

@@ -11,7 +11,7 @@ export const registryMissesTombstone: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/registry/store/reading.ts',
+      file: 'src/broker/registry/store/reading.ts',
       find: '!maySkip && this.offset >= 0',
       replace: 'false',
     },

@@ -10,7 +10,7 @@ export const releaseStopsAtForeignLock: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/partition-leader/share/window.ts',
+      file: 'src/broker/partition-leader/share/window.ts',
       find: '      if (run.memberId !== memberId) continue\n',
       replace:
         '      if (run.memberId === null) continue\n      if (run.memberId !== memberId) break\n',

@@ -11,7 +11,7 @@ export const renameWithoutFlush: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/io/async-disk.ts',
+      file: 'src/foundation/io/async-disk.ts',
       find: '{ sync: true }',
       replace: '{ sync: false }',
     },

@@ -11,7 +11,7 @@ export const retryNotFlushed: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/metadata/configs/flush-rules.ts',
+      file: 'src/kafka/metadata/configs/flush-rules.ts',
       find: "{ reason: 'jobQueue', cause: queue }",
       replace: 'null',
     },

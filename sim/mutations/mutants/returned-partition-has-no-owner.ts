@@ -11,7 +11,7 @@ export const returnedPartitionHasNoOwner: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/group.ts',
+      file: 'src/broker/coordinators/groups/consumer/group.ts',
       find: '    member.current = current\n',
       replace:
         '    for (const [topicId, partitions] of member.current.revoking) {\n      const returned = partitions.filter((index) => current.assigned.get(topicId)?.includes(index))\n      for (const index of returned) this.owners.get(topicId)?.delete(index)\n    }\n    member.current = current\n',

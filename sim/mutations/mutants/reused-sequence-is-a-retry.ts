@@ -12,7 +12,7 @@ export const reusedSequenceIsARetry: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/log/producers/producers.ts',
+      file: 'src/storage/log/producers/producers.ts',
       find: 'if (original === null || !isTransactional(header)) return original',
       replace: 'return original',
     },

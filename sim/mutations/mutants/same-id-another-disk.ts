@@ -10,12 +10,12 @@ export const sameIdAnotherDisk: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/quorum/core/election.ts',
+      file: 'src/broker/quorum/core/election.ts',
       find: 'voter === null || (voter.id === self.id && sameDirectory(voter, self))',
       replace: 'voter === null || voter.id === self.id',
     },
     {
-      file: 'src/quorum/core/leader.ts',
+      file: 'src/broker/quorum/core/leader.ts',
       find: 'voter !== undefined && isVoter([voter], key) ? replicaName(voter)',
       replace: 'voter !== undefined ? replicaName(voter)',
     },

@@ -9,7 +9,7 @@ export const sameLengthSameLog: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/quorum/core/log-shape.ts',
+      file: 'src/broker/quorum/core/log-shape.ts',
       find: 'if (end.epoch === lastEpoch && offset <= end.endOffset)',
       replace: 'if (offset <= log.end)',
     },

@@ -11,10 +11,14 @@ export const sealedEndNotFlushed: Mutant = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/segments/segment.ts',
+      file: 'src/storage/log/segments/segment.ts',
       find: 'if (this.onDisk && !this.durability.isLengthSynced) return this.sync()',
       replace: '',
     },
-    { file: 'src/log/recovery/recovery.ts', find: 'if (isComplete)', replace: 'if (false)' },
+    {
+      file: 'src/storage/log/recovery/recovery.ts',
+      find: 'if (isComplete)',
+      replace: 'if (false)',
+    },
   ],
 }

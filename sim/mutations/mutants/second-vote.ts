@@ -9,7 +9,7 @@ export const secondVote: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/quorum/core/election.ts',
+      file: 'src/broker/quorum/core/election.ts',
       find: 'if (votedFor !== null) return votedFor.id === candidate.id && sameDirectory(votedFor, candidate)',
       replace: 'if (votedFor !== null && votedFor.id === candidate.id) return true',
     },

@@ -11,7 +11,7 @@ export const sessionNeverEnds: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/server/sasl/authenticator.ts',
+      file: 'src/broker/server/sasl/authenticator.ts',
       find: 'this.#clock.monotonicMs() < this.#sessionEndMs && ',
       replace: '',
     },

@@ -12,13 +12,13 @@ export const sharedBytesOutliveACut: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/read/cached-range.ts',
+      file: 'src/storage/log/read/cached-range.ts',
       find: 'log.offsets.truncationCount === this.#truncationCount',
       replace: 'true',
     },
     {
       // A cut also gives the segment a new list of damage.
-      file: 'src/log/read/cached-range.ts',
+      file: 'src/storage/log/read/cached-range.ts',
       find: 'segment.damage === this.#corruptRanges',
       replace: 'segment.damage.length === this.#corruptRanges.length',
     },

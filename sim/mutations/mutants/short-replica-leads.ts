@@ -12,7 +12,7 @@ export const shortReplicaLeads: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/replication/log-verification/verification-driver.ts',
+      file: 'src/broker/replication/log-verification/verification-driver.ts',
       find: "if (outcome === 'lead' || outcome === 'leadAfterCrash') return true",
       replace: 'this.forgetReplica(topicId, index)\n    if (image.leader >= 0) return true',
     },

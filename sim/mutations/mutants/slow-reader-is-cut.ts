@@ -10,12 +10,12 @@ export const slowReaderIsCut: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/server/connections/listener.ts',
+      file: 'src/broker/server/connections/listener.ts',
       find: 'const PROGRESS_BYTES = 16 * 1024',
       replace: 'const PROGRESS_BYTES = 1024 * 1024',
     },
     {
-      file: 'src/server/connections/listener.ts',
+      file: 'src/broker/server/connections/listener.ts',
       find: 'const STALL_SWEEPS_MAX = 10',
       replace: 'const STALL_SWEEPS_MAX = 1',
     },

@@ -11,7 +11,7 @@ export const snapshotLosesTransaction: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/producers/producer-snapshot.ts',
+      file: 'src/storage/log/producers/producer-snapshot.ts',
       find: 'writeInt64(bytes, entry.currentTxnFirstOffset, at + 38)',
       replace: 'writeInt64(bytes, -1, at + 38)',
     },

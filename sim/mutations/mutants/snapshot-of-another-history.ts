@@ -12,22 +12,22 @@ export const snapshotOfAnotherHistory: Mutant = {
   seeds: 2000,
   patches: [
     {
-      file: 'src/embedded/losses/inspect.ts',
+      file: 'src/libraries/embedded-log/losses/inspect.ts',
       find: 'markedEnd, ...this.#snapshots)',
       replace: 'markedEnd)',
     },
     {
-      file: 'src/embedded/open-log.ts',
+      file: 'src/libraries/embedded-log/open-log.ts',
       find: 'await snapshots.setAsideAbove(partition.logEnd)',
       replace: '[]',
     },
     {
-      file: 'src/embedded/log.ts',
+      file: 'src/libraries/embedded-log/log.ts',
       find: '      await this.#snapshots.dropAbove(offset)\n',
       replace: '',
     },
     {
-      file: 'src/embedded/log.ts',
+      file: 'src/libraries/embedded-log/log.ts',
       find: 'await this.#partition.truncateTo(offset, lastBatch)',
       replace:
         'await this.#partition.truncateTo(offset, lastBatch)\nawait this.#snapshots.dropAbove(offset)',

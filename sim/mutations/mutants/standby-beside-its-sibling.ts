@@ -15,7 +15,7 @@ export const standbyBesideItsSibling: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/streams/group.ts',
+      file: 'src/broker/coordinators/groups/streams/group.ts',
       find: '      includes(current.revoking[role], subtopologyId, partition),\n',
       replace: '      false,\n',
     },

@@ -10,7 +10,7 @@ export const storeAnswersWithoutSync: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/store/transactor.ts',
+      file: 'src/libraries/store/transactor.ts',
       find: 'await machine.sync()',
       replace: '',
     },

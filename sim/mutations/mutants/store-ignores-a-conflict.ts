@@ -10,17 +10,17 @@ export const storeIgnoresAConflict: Mutant = {
   needs: ({ kafkaFrom, store }) => store.pipeline === null && kafkaFrom === null,
   patches: [
     {
-      file: 'src/store/appender.ts',
+      file: 'src/libraries/store/appender.ts',
       find: 'if (machine.state.revision !== revision) return false',
       replace: '',
     },
     {
-      file: 'src/store/revisions.ts',
+      file: 'src/libraries/store/revisions.ts',
       find: 'return revision !== undefined && (',
       replace: 'return false && (',
     },
     {
-      file: 'src/store/state.ts',
+      file: 'src/libraries/store/state.ts',
       find: 'if (after !== this.position) throw',
       replace: 'if (false) throw',
     },

@@ -11,7 +11,7 @@ export const storeReadWithItsTopics: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/backup/source/bounds.ts',
+      file: 'src/operations/backup/source/bounds.ts',
       find: '? LOGS : OTHERS',
       replace: '? OTHERS : OTHERS',
     },

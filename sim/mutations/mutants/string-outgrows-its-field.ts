@@ -10,7 +10,7 @@ export const stringOutgrowsItsField: Mutant = {
   seeds: 10,
   patches: [
     {
-      file: 'src/wire/primitives.ts',
+      file: 'src/kafka/codec/primitives.ts',
       find: 'const value = cutString(whole)',
       replace: 'const value = isText ? cutString(whole) : whole',
     },

@@ -10,7 +10,7 @@ export const subscriberGetsALostRecord: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/store/feed.ts',
+      file: 'src/libraries/store/feed.ts',
       find: 'countingFrom(first ?? revision)',
       replace: 'countingFrom(decisions.find((it) => it !== null)?.offset ?? revision)',
     },

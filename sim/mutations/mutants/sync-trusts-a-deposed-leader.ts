@@ -11,12 +11,12 @@ export const syncTrustsADeposedLeader: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/replication/partition.ts',
+      file: 'src/broker/replication/partition.ts',
       find: 'return this.#leader?.lease.isExpired ?? false',
       replace: 'return false',
     },
     {
-      file: 'src/partition-leader/append-at-end.ts',
+      file: 'src/broker/partition-leader/append-at-end.ts',
       find: 'hasAppended || (await leader.lease.confirmLeadership(WAIT_MS))',
       replace: 'true',
     },

@@ -14,7 +14,7 @@ export const tailRunsAhead: Mutant = {
   seeds: 40,
   patches: [
     {
-      file: 'src/embedded/iterators.ts',
+      file: 'src/libraries/embedded-log/iterators.ts',
       find: 'durable = true }',
       replace: 'durable = false }',
     },

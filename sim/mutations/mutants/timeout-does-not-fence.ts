@@ -11,7 +11,7 @@ export const timeoutDoesNotFence: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/coordinators/transactions/expiry.ts',
+      file: 'src/broker/coordinators/transactions/expiry.ts',
       find: 'abortAndFence(step, id, txn)',
       replace: "step.store(id, { ...txn, state: 'PrepareAbort', version: 0 })",
     },

@@ -10,7 +10,7 @@ export const timerOvertakesABacklog: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/inbox/applier.ts',
+      file: 'src/libraries/store/inbox/applier.ts',
       find: 'if (isOrdered) own.sender.onOrderedTimer',
       replace: 'if (false) own.sender.onOrderedTimer',
     },

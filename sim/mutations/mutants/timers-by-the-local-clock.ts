@@ -10,7 +10,7 @@ export const timersByTheLocalClock: Mutant = {
   seeds: 30,
   patches: [
     {
-      file: 'src/store/outbox/timers.ts',
+      file: 'src/libraries/store/outbox/timers.ts',
       find: 'if (topics === undefined) return io.clock.wallMs()',
       replace: 'if (true) return io.clock.wallMs()',
     },

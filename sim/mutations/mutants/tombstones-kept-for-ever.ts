@@ -9,7 +9,7 @@ export const tombstonesKeptForEver: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/plan.ts',
+      file: 'src/storage/log/compaction/plan.ts',
       find: ' || hasExpiredTombstones',
       replace: '',
     },

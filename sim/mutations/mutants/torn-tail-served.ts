@@ -11,7 +11,7 @@ export const tornTailServed: Mutant = {
   seeds: 250,
   patches: [
     {
-      file: 'src/log/recovery/recovery.ts',
+      file: 'src/storage/log/recovery/recovery.ts',
       find: '{ verify: true, inPageCache: OFF_EVENT_LOOP }',
       replace: '{ verify: false, inPageCache: OFF_EVENT_LOOP }',
     },

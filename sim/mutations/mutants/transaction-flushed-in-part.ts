@@ -10,7 +10,7 @@ export const transactionFlushedInPart: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/node/config/topic-policies.ts',
+      file: 'src/app/node/config/topic-policies.ts',
       find: 'flushesTransactionsIn(image)',
       replace: 'COORDINATOR_TOPICS.includes(topic)',
     },

@@ -10,7 +10,7 @@ export const trimmerTakesWaitingJobs: Mutant = {
   seeds: 20,
   patches: [
     {
-      file: 'src/queue/worker/trimmer.ts',
+      file: 'src/libraries/queue/worker/trimmer.ts',
       find: 'await deleteRecords(client, deletions)',
       replace: 'await deleteRecords(client, deletions.map((cut) => ({ ...cut, newStart: -1 })))',
     },

@@ -10,12 +10,12 @@ export const twinsShareADirectory: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/node/start-node.ts',
+      file: 'src/app/node/start-node.ts',
       find: 'ignoresCase: logs.ignoresCase,',
       replace: 'ignoresCase: false,',
     },
     {
-      file: 'src/log/dirs/catalog.ts',
+      file: 'src/storage/log/dirs/catalog.ts',
       find: 'const topicPartition = parseReplicaDirName(found)',
       replace:
         'if (found !== name) continue\n      const topicPartition = parseReplicaDirName(found)',

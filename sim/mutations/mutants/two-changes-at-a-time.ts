@@ -10,7 +10,7 @@ export const twoChangesAtATime: Mutant = {
   seeds: 200,
   patches: [
     {
-      file: 'src/quorum/core/voter-changes.ts',
+      file: 'src/broker/quorum/core/voter-changes.ts',
       find: '  if (!isPending) return null',
       replace: '  if (!isPending || isPending) return null',
     },

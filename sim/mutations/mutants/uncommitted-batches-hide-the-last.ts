@@ -10,7 +10,7 @@ export const uncommittedBatchesHideTheLast: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/last-batches.ts',
+      file: 'src/storage/log/compaction/last-batches.ts',
       find: 'if (batches.length > 0) this.#lastDirtyOffsets.set(producerId, 0)',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const uncommittedValueWins: Mutant<'compaction'> = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/plan.ts',
+      file: 'src/storage/log/compaction/plan.ts',
       find: 'Math.min(\n    log.offsets.highWatermark,',
       replace: 'Math.min(',
     },

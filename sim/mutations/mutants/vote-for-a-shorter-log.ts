@@ -9,7 +9,7 @@ export const voteForAShorterLog: Mutant = {
   seeds: 60,
   patches: [
     {
-      file: 'src/quorum/core/election.ts',
+      file: 'src/broker/quorum/core/election.ts',
       find: 'return leader === null && isUpToDate',
       replace: 'return leader === null',
     },

@@ -11,7 +11,7 @@ export const voteNotKept: Mutant = {
   seeds: 400,
   patches: [
     {
-      file: 'src/quorum/core/election.ts',
+      file: 'src/broker/quorum/core/election.ts',
       find: `    context.set({ votedFor: request.candidate })
     context.persist()`,
       replace: '    context.set({ votedFor: request.candidate })',

@@ -10,18 +10,18 @@ export const voterSpeaksBeforeItsDisk: Mutant = {
   seeds: 100,
   patches: [
     {
-      file: 'src/quorum/core/follower.ts',
+      file: 'src/broker/quorum/core/follower.ts',
       find: '  if (canVote && log.durableEnd < log.end) {',
       replace: '  if (canVote && log.durableEnd < 0) {',
     },
     {
-      file: 'src/quorum/core/follower.ts',
+      file: 'src/broker/quorum/core/follower.ts',
       find: `  if (canVote && log.durableEnd < log.end) return
 `,
       replace: '',
     },
     {
-      file: 'src/quorum/core/follower.ts',
+      file: 'src/broker/quorum/core/follower.ts',
       find: `  learnHighWatermark(context)
   if (canVote) context.do({ kind: 'sync', logEnd: log.end })
   else resumeFetching(context)`,

@@ -2,7 +2,7 @@ import {
   errorCodes,
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/index.ts'
+} from '#kafka/protocol'
 import type { Incarnation } from '../incarnation.ts'
 import { checkExcuse, defineOperation } from '../operation.ts'
 

@@ -1,8 +1,4 @@
-import {
-  errorCodes,
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/protocol/index.ts'
+import { errorCodes, OffsetCommitRequest, OffsetCommitResponse } from '#kafka/protocol'
 import { GROUPS } from '../group-shadow.ts'
 import type { CommittedOffset } from '../group-shadow.ts'
 import type { Target } from '../incarnation.ts'

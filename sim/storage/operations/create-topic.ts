@@ -1,8 +1,4 @@
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-  errorCodes,
-} from '../../../src/protocol/index.ts'
+import { CreateTopicsRequest, CreateTopicsResponse, errorCodes } from '#kafka/protocol'
 import { checkExcuse, defineOperation } from '../operation.ts'
 import type { Shadow, TopicShadow } from '../shadow.ts'
 

@@ -1,8 +1,4 @@
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-  errorCodes,
-} from '../../../src/protocol/index.ts'
+import { DeleteRecordsRequest, DeleteRecordsResponse, errorCodes } from '#kafka/protocol'
 import type { Target } from '../incarnation.ts'
 import { checkExcuse, defineOperation } from '../operation.ts'
 import { isStillThere, pickPartition } from '../producing.ts'

@@ -1,8 +1,4 @@
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-  errorCodes,
-} from '../../../src/protocol/index.ts'
+import { DeleteTopicsRequest, DeleteTopicsResponse, errorCodes } from '#kafka/protocol'
 import type { Incarnation } from '../incarnation.ts'
 import { checkExcuse, defineOperation } from '../operation.ts'
 import type { TopicShadow } from '../shadow.ts'

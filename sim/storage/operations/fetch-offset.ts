@@ -1,5 +1,5 @@
-import { errorCodes, OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/index.ts'
-import type { Decoded, Draft } from '../../../src/wire/index.ts'
+import type { Decoded, Draft } from '#kafka/codec'
+import { errorCodes, OffsetFetchRequest, OffsetFetchResponse } from '#kafka/protocol'
 import { GROUPS } from '../group-shadow.ts'
 import type { CommittedOffset } from '../group-shadow.ts'
 import type { Target } from '../incarnation.ts'

@@ -1,4 +1,4 @@
-import { errorCodes, FetchRequest, FetchResponse } from '../../../src/protocol/index.ts'
+import { errorCodes, FetchRequest, FetchResponse } from '#kafka/protocol'
 import { fetchedOf, fetchOf, readFetched } from '../fetching.ts'
 import type { Target } from '../incarnation.ts'
 import { checkExcuse, defineOperation } from '../operation.ts'

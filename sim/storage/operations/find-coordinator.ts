@@ -1,4 +1,4 @@
-import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../../src/protocol/index.ts'
+import { FindCoordinatorRequest, FindCoordinatorResponse } from '#kafka/protocol'
 import { GROUPS } from '../group-shadow.ts'
 import { checkExcuse, COORDINATOR_CODES, defineOperation } from '../operation.ts'
 

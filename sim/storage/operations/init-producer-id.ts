@@ -1,4 +1,4 @@
-import { InitProducerIdRequest, InitProducerIdResponse } from '../../../src/protocol/index.ts'
+import { InitProducerIdRequest, InitProducerIdResponse } from '#kafka/protocol'
 import type { IdempotentProducer } from '../idempotent-producer.ts'
 import { checkExcuse, defineOperation } from '../operation.ts'
 

@@ -1,4 +1,4 @@
-import { errorCodes, ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/index.ts'
+import { errorCodes, ListOffsetsRequest, ListOffsetsResponse } from '#kafka/protocol'
 import type { Target } from '../incarnation.ts'
 import { checkExcuse, defineOperation } from '../operation.ts'
 import { isStillThere, pickPartition } from '../producing.ts'

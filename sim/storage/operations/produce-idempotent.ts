@@ -1,10 +1,10 @@
-import { errorCodes, ProduceRequest, ProduceResponse } from '../../../src/protocol/index.ts'
+import { errorCodes, ProduceRequest, ProduceResponse } from '#kafka/protocol'
 import { encodeBatch } from '../batch.ts'
+import type { IdempotentProducer, ProducerLane } from '../idempotent-producer.ts'
 import type { Target } from '../incarnation.ts'
 import { defineOperation } from '../operation.ts'
 import type { BatchShadow } from '../partition-shadow.ts'
 import { enterProduced, isStillThere, pickPartition, sampleBatch } from '../producing.ts'
-import type { IdempotentProducer, ProducerLane } from '../idempotent-producer.ts'
 
 interface Input {
   readonly producer: IdempotentProducer

@@ -1,4 +1,4 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/index.ts'
+import { ProduceRequest, ProduceResponse } from '#kafka/protocol'
 import { encodeBatch } from '../batch.ts'
 import type { Target } from '../incarnation.ts'
 import { defineOperation } from '../operation.ts'

@@ -1,4 +1,4 @@
-import { errorCodes, MetadataRequest, MetadataResponse } from '../../../src/protocol/index.ts'
+import { errorCodes, MetadataRequest, MetadataResponse } from '#kafka/protocol'
 import { checkExcuse, defineOperation } from '../operation.ts'
 import type { TopicShadow } from '../shadow.ts'
 

@@ -1,6 +1,6 @@
 /** Compares the model with the topics, as consumers find them. */
+import type { InboxRecord } from '#libraries/store'
 import { partitionOfKey } from '../../../src/client/producer/partitioner.ts'
-import type { InboxRecord } from '../../../src/store/index.ts'
 import { check, checkEqual } from '../checks.ts'
 import { isOrdered } from './model.ts'
 import type { Message } from './model.ts'

@@ -1,6 +1,6 @@
 /** What a pipeline must do once the faults have ended, on either log. */
-import { present } from '../../../src/base/index.ts'
-import type { Prng } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
+import type { Prng } from '#foundation/base'
 import type { Poller } from '../../poller.ts'
 import type { Audit } from './audit.ts'
 import type { Message, Run } from './model.ts'

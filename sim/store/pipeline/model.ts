@@ -3,8 +3,8 @@
  * `head`, and the durable runs lie on one path. That path says which records were applied, and which
  * messages were sent, cancelled and done, and in what order.
  */
-import type { TableReader } from '../../../src/embedded/index.ts'
-import type { InboxRecord } from '../../../src/store/index.ts'
+import type { TableReader } from '#libraries/embedded-log'
+import type { InboxRecord } from '#libraries/store'
 import { check, checkEqual } from '../checks.ts'
 import { Messages } from '../messages.ts'
 import type { Outbox, Tables } from './tables.ts'

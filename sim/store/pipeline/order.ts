@@ -3,7 +3,7 @@
  * their times. It demands only what the store could know: a record counts as there from the moment at which
  * the writer has seen it below the last stable offset.
  */
-import type { InboxRecord } from '../../../src/store/index.ts'
+import type { InboxRecord } from '#libraries/store'
 import { check } from '../checks.ts'
 import type { Message, Run } from './model.ts'
 import type { PipelineScene } from './scene.ts'

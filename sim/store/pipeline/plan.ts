@@ -1,5 +1,5 @@
 /** What a seed decides for a pipeline: a store with timers and keys, and on a cluster with topics. */
-import { World } from '../../index.ts'
+import { World } from '#foundation/simulated'
 
 /** What happens after the faults: see `stories.ts`. */
 const STORIES = ['recreate', 'trim', 'skip', 'poison', 'fill', 'refuse'] as const

@@ -1,6 +1,6 @@
 /** Runs one seed in which several programs share a pipeline from one topic to another. */
+import type { SimProcess, Trace } from '#foundation/simulated'
 import { strikeLeader } from '../../cluster/leader-faults.ts'
-import type { SimProcess, Trace } from '../../index.ts'
 import { clientOn } from '../../replicated/clients.ts'
 import { strikeProgram } from '../../replicated/mishaps.ts'
 import { TICK_MS } from '../../replicated/profile.ts'

@@ -1,4 +1,4 @@
-import type { Machine, World } from '../../index.ts'
+import type { Machine, World } from '#foundation/simulated'
 import { check } from '../checks.ts'
 import { failing } from '../scene.ts'
 import type { Host } from '../scene.ts'

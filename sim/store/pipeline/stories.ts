@@ -1,5 +1,5 @@
 /** Promises about topics that need an order of events. Each story begins with all applied and published. */
-import type { SeekOptions } from '../../../src/store/index.ts'
+import type { SeekOptions } from '#libraries/store'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { check } from '../checks.ts'
 import type { Audit } from './audit.ts'

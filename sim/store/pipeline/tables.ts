@@ -1,5 +1,5 @@
 /** The tables, outboxes and topics of a pipeline. */
-import type { Outbox as OutboxOf } from '../../../src/embedded/index.ts'
+import type { Outbox as OutboxOf } from '#libraries/embedded-log'
 
 export const INPUT = 'in'
 export const OUTPUT = 'out'

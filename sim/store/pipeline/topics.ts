@@ -1,21 +1,16 @@
 /** The other clients of a pipeline's topics: they write its input, administer both, and read them. */
-import { partitionName, present } from '../../../src/base/index.ts'
-import type { Prng } from '../../../src/base/index.ts'
-import {
-  addPartitions,
-  createTopics,
-  deleteRecords,
-  deleteTopics,
-} from '../../../src/client/admin/index.ts'
-import { batchesOf, fetchOnce } from '../../../src/client/consumer/index.ts'
-import { checkError, isRetriable, KafkaError } from '../../../src/client/index.ts'
-import type { ClusterClient } from '../../../src/client/index.ts'
-import { END, listOffsets, START } from '../../../src/client/offsets/index.ts'
-import { TransactionalProducer } from '../../../src/client/transactional/index.ts'
-import { errorCodes, ProduceRequest, ProduceResponse } from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import type { RecordDraft } from '../../../src/records/index.ts'
-import type { InboxRecord } from '../../../src/store/index.ts'
+import { partitionName, present } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { errorCodes, ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { RecordDraft } from '#kafka/records'
+import { checkError, isRetriable, KafkaError } from '#client'
+import type { ClusterClient } from '#client'
+import { addPartitions, createTopics, deleteRecords, deleteTopics } from '#client/admin'
+import { batchesOf, fetchOnce } from '#client/consumer'
+import { END, listOffsets, START } from '#client/offsets'
+import { TransactionalProducer } from '#client/transactional'
+import type { InboxRecord } from '#libraries/store'
 import type { Poller } from '../../poller.ts'
 import { INPUT, KIND_HEADER, NAME_HEADER, OUTPUT } from './tables.ts'
 import type { Kind } from './tables.ts'

@@ -1,6 +1,6 @@
 /** The function of a pipeline's transactions, of its inbox and of `done`. No two runs do the same. */
-import type { Prng } from '../../../src/base/index.ts'
-import type { Transaction } from '../../../src/embedded/index.ts'
+import type { Prng } from '#foundation/base'
+import type { Transaction } from '#libraries/embedded-log'
 import { checkEqual } from '../checks.ts'
 import { DAY_MS } from '../profile.ts'
 import type { Message, Run } from './model.ts'

@@ -1,6 +1,6 @@
 /** Lists one broker's replicas, with the role of each: leader, in sync or out of sync. Pure. */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import type { PartitionState } from './topic-partitions.ts'
 
 export type ReplicaRole = 'leader' | 'in sync' | 'out of sync'

@@ -4,7 +4,7 @@ import {
   DescribeClusterResponse,
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
 import { ArgumentError, checkError } from '../errors.ts'
 

@@ -5,14 +5,14 @@
  * Nothing is retried here. An offset that cannot be read is left out of the result, and the caller
  * asks for that offset separately.
  */
-import { PartitionMap, partitionName, slices } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { PartitionMap, partitionName, slices } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { isRetriable } from '../errors.ts'
 import { END, offsetsOnNode, START } from '../offsets/list-offsets.ts'

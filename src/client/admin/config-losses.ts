@@ -1,7 +1,7 @@
 /** Describes what a change of settings would destroy: configured values, and stored records. */
-import { counted, formatSize, partitionName } from '../../base/index.ts'
-import type { PartitionMap } from '../../base/index.ts'
-import { synonymsOfTopicKey } from '../../metadata/index.ts'
+import { counted, formatSize, partitionName } from '#foundation/base'
+import type { PartitionMap } from '#foundation/base'
+import { synonymsOfTopicKey } from '#kafka/metadata'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { listOffsets } from '../offsets/list-offsets.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'

@@ -1,6 +1,6 @@
 /** Predicts the effective settings of topics after a change to a topic's or a broker's settings. */
-import { configSources, convertSynonym, synonymsOfTopicKey } from '../../metadata/index.ts'
-import type { TopicConfigName } from '../../metadata/index.ts'
+import { configSources, convertSynonym, synonymsOfTopicKey } from '#kafka/metadata'
+import type { TopicConfigName } from '#kafka/metadata'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { ConfigChange, ConfigTarget } from './configs.ts'
 import { brokerCandidates, topicSettings } from './effective-configs.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { topicConfig, topicConfigNames } from '../../metadata/index.ts'
+import { topicConfig, topicConfigNames } from '#kafka/metadata'
 import { OWN_TOPIC_KEYS } from './configs.ts'
 
 it("the client knows each of Highwater's own topic keys", () => {

@@ -1,13 +1,13 @@
 /** Reading and changing the configuration of topics, groups and brokers, and the log levels of nodes. */
-import { OWNER_GUARD_KEY, slices } from '../../base/index.ts'
+import { OWNER_GUARD_KEY, slices } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 import { reportMissing } from '../partial.ts'

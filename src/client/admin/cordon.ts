@@ -1,6 +1,6 @@
 /** Cordons log directories, so that they take no new replicas (KIP-1066). */
-import { CORDONED_LOG_DIRS, reasonInDocumentation } from '../../metadata/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { CORDONED_LOG_DIRS, reasonInDocumentation } from '#kafka/metadata'
+import { errorCodes } from '#kafka/protocol'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, KafkaError } from '../errors.ts'

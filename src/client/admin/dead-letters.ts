@@ -1,5 +1,5 @@
 /** Counts the dead letters of job queues, for tools that know a queue only by its topics. */
-import { queueOfDeadLetterTopic } from '../../base/index.ts'
+import { queueOfDeadLetterTopic } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 import { logEndsInBulk, partitionsInBulk } from './bulk-offsets.ts'
 

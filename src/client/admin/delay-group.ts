@@ -1,6 +1,6 @@
-import type { TopicPartition } from '../../base/index.ts'
-import type { GroupRef } from './groups.ts'
+import type { TopicPartition } from '#foundation/base'
 import { DELAYED_SUFFIX } from '../job-queue-names.ts'
+import type { GroupRef } from './groups.ts'
 
 /**
  * The queue whose delayed jobs this group moves; null for any other group.

@@ -1,13 +1,9 @@
 /**
  * Reads effective configuration values and their origins: DescribeConfigs with synonyms (KIP-226).
  */
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-  errorCodes,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+import type { Decoded } from '#kafka/codec'
+import { DescribeConfigsRequest, DescribeConfigsResponse, errorCodes } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { checkError } from '../errors.ts'
 
 /** An effective value and where it was set. */

@@ -1,13 +1,13 @@
 /** Makes all brokers remove from their disks what some topics have deleted. */
-import { partitionName } from '../../base/index.ts'
-import { EraseRecordsRequest, EraseRecordsResponse } from '../../protocol/extensions/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Draft } from '../../wire/index.ts'
+import { partitionName } from '#foundation/base'
+import type { Draft } from '#kafka/codec'
+import { errorCodes } from '#kafka/protocol'
+import { EraseRecordsRequest, EraseRecordsResponse } from '#kafka/protocol/extensions'
+import type { NodeConnection } from '#kafka/rpc'
+import { retry, withRetries } from '../backoff.ts'
 import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../offsets/resolve.ts'
-import { retry, withRetries } from '../backoff.ts'
 
 /** A broker may have to copy a segment of each partition, or compact it. */
 const REQUEST_TIMEOUT_MS = 10 * 60_000

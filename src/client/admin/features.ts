@@ -1,10 +1,6 @@
 /** Levels of features of the cluster, such as metadata.version (KIP-584, KIP-778, KIP-1022). */
-import {
-  METADATA_VERSION,
-  metadataVersionLevel,
-  metadataVersionName,
-} from '../../metadata/index.ts'
-import { errorCodes, UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/index.ts'
+import { METADATA_VERSION, metadataVersionLevel, metadataVersionName } from '#kafka/metadata'
+import { errorCodes, UpdateFeaturesRequest, UpdateFeaturesResponse } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 

@@ -6,7 +6,7 @@ import {
   isRetriable,
   OffsetDeleteRequest,
   OffsetDeleteResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import type { PartitionAnswer } from '../partitions.ts'

@@ -2,8 +2,9 @@
  * Describes a group of any kind in one common format. Kafka's protocol has a separate request for
  * each kind of group.
  */
-import { comparePartitions } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { comparePartitions } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
@@ -19,9 +20,8 @@ import {
   ShareGroupDescribeResponse,
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { askAhead } from '../ask-ahead.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'

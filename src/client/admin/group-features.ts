@@ -1,7 +1,7 @@
 /** Gives the user advice when a cluster does not support one of the newer kinds of groups. */
-import { errorCodes } from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Message } from '../../wire/index.ts'
+import type { Message } from '#kafka/codec'
+import { errorCodes } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { checkError, KafkaError } from '../errors.ts'
 
 const KINDS = {

@@ -2,7 +2,7 @@
  * Reads and moves the offsets of a group of any kind. A share group commits no offsets. It has a
  * start offset in each partition, which separate requests read and change (KIP-932).
  */
-import { byTopic, comparePartitions, partitionName } from '../../base/index.ts'
+import { byTopic, comparePartitions, partitionName } from '#foundation/base'
 import {
   AlterShareGroupOffsetsRequest,
   AlterShareGroupOffsetsResponse,
@@ -11,7 +11,7 @@ import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
   errorCodes,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { commitOffsets, outsider } from '../offsets/commit.ts'

@@ -1,13 +1,13 @@
 /** Lists groups, and reads their committed offsets. */
-import { comparePartitions, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { comparePartitions, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import {
   ListGroupsRequest,
   ListGroupsResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'

@@ -1,10 +1,10 @@
 /** Judges a cluster's health from what its brokers and controllers report. */
-import { partitionName, someOf } from '../../base/index.ts'
+import { partitionName, someOf } from '#foundation/base'
+import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
+import { isRetriable } from '../errors.ts'
 import { listBrokers } from './brokers.ts'
 import type { Broker } from './brokers.ts'
-import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
 import { minInsyncReplicas } from './configs.ts'
-import { isRetriable } from '../errors.ts'
 import { tryQuorum } from './quorum.ts'
 import type { QuorumState } from './quorum.ts'
 

@@ -7,7 +7,7 @@
  * the operation's entries stand between two marker entries, whose partition numbers no topic has:
  * `0:1,2147483646:4,7:4,7:2,2147483647:4`.
  */
-import { INT32_MAX } from '../../base/index.ts'
+import { INT32_MAX } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'

@@ -1,7 +1,7 @@
 /** Computes consumer lag, and finds committed offsets that are out of range. */
-import { byTopic, comparePartitions, PartitionMap, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { byTopic, comparePartitions, PartitionMap, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'

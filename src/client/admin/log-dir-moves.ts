@@ -1,11 +1,11 @@
 /** Moving replicas between the log dirs of one broker (KIP-113). */
-import { comparePartitions, indexesByTopic, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { comparePartitions, indexesByTopic, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
   errorCodes,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { isRetriable } from '../errors.ts'

@@ -1,7 +1,7 @@
 /** Describes the log directories of a broker (KIP-113, KIP-827). */
-import { byTopic, comparePartitions, PartitionMap } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { DescribeLogDirsRequest, DescribeLogDirsResponse, errorName } from '../../protocol/index.ts'
+import { byTopic, comparePartitions, PartitionMap } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { DescribeLogDirsRequest, DescribeLogDirsResponse, errorName } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 

@@ -1,6 +1,6 @@
 /** Says what the deletion of topics or an unclean election would destroy, in one sentence for each. */
-import { counted, formatSize, partitionName } from '../../base/index.ts'
-import type { PartitionMap, TopicPartition } from '../../base/index.ts'
+import { counted, formatSize, partitionName } from '#foundation/base'
+import type { PartitionMap, TopicPartition } from '#foundation/base'
 import type { ClusterClient, ClusterMetadata, TopicMetadata } from '../cluster-client.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEndsInBulk } from './bulk-offsets.ts'

@@ -2,7 +2,7 @@
  * Suggests the name that a user probably meant by a misspelt name. The candidates are only the
  * names that the user has permission to see.
  */
-import { closestKey } from '../../base/index.ts'
+import { closestKey } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 
 /** Swapping two letters counts as two mistakes, so all but the shortest names allow two. */

@@ -2,8 +2,8 @@
  * Refuses a change to a topic or a group if the change would break the replicated log or job queue
  * that owns the topic or group.
  */
-import { ownerText, possibleTopicsOf } from '../../base/index.ts'
-import type { TopicRole } from '../../base/index.ts'
+import { ownerText, possibleTopicsOf } from '#foundation/base'
+import type { TopicRole } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { ConfigChange } from './configs.ts'
 import { isOutboxGroup } from './outbox-group.ts'

@@ -13,9 +13,9 @@ import {
   possibleTopicsOf,
   QUEUE_MARK,
   sortedByText,
-} from '../../base/index.ts'
-import type { OwnedTopic, OwnerName } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+} from '#foundation/base'
+import type { OwnedTopic, OwnerName } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { batchesOf, fetchOnce } from '../consumer/fetch.ts'
 import { nullOnError } from '../partial.ts'
@@ -134,7 +134,7 @@ function hasSettings(
   return topicCount >= 3 ? matches.some(Boolean) : matches.every(Boolean)
 }
 
-/** Whether partition 0 begins as in `replicated/storage/format.ts`. Null if it cannot be read. */
+/** Whether partition 0 begins as in `libraries/replicated-log/storage/format.ts`. Null if it cannot be read. */
 async function hasHeader(client: ClusterClient, meta: TopicMetadata): Promise<boolean | null> {
   const leaderId = meta.partitions.find((it) => it.partitionIndex === 0)?.leaderId ?? -1
   if (leaderId < 0) return null

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { partitionsOf } from '../../base/index.ts'
+import { partitionsOf } from '#foundation/base'
 import { partitionWaits } from './partition-waits.ts'
 
 it('names who waits for a partition, and who still has it', () => {

@@ -2,8 +2,8 @@
  * Finds the members of a KIP-848 group that wait for a partition, and the member that still holds
  * each such partition.
  */
-import { comparePartitions, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { comparePartitions, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 
 export interface PartitionWait extends TopicPartition {
   /** The member that is to get the partition. */

@@ -1,14 +1,14 @@
 /** Elects the leaders of partitions, and deletes their oldest records. */
-import { byTopic, comparePartitions, slices } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { byTopic, comparePartitions, slices } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
   ElectLeadersRequest,
   ElectLeadersResponse,
   errorCodes,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { askLeaders, PARTITIONS_PER_REQUEST_MAX } from '../partitions.ts'

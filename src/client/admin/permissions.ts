@@ -11,14 +11,14 @@ import {
   errorCodes,
   MetadataRequest,
   MetadataResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { MissingPermissionError } from '../errors.ts'
 import { askCoordinator } from './groups.ts'
 import { createTopics } from './topics.ts'
 
-/** Kafka's codes of the operations. Importing those of `security/acls` would load the authorizer. */
+/** Kafka's codes of the operations. Importing those of `kafka/security/acls` would load the authorizer. */
 const BITS = {
   READ: 3,
   WRITE: 4,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ZERO_UUID } from '../../base/index.ts'
+import { ZERO_UUID } from '#foundation/base'
 import { stateOf } from './quorum.ts'
 
 type Partition = Parameters<typeof stateOf>[0]

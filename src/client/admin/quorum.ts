@@ -2,7 +2,8 @@
  * Describes the controller quorum: its leader and the progress of each voter and observer (KIP-595,
  * KIP-836, KIP-853).
  */
-import { ZERO_UUID } from '../../base/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
 import {
   DescribeClusterRequest,
   DescribeClusterResponse,
@@ -10,9 +11,8 @@ import {
   DescribeQuorumResponse,
   errorCodes,
   MetadataRequest,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import type { Address } from '../address.ts'
 import { retry } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,12 +1,12 @@
 /** Moving replicas to other brokers (KIP-455). */
-import { byTopic, comparePartitions } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { byTopic, comparePartitions } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import type { PartitionAnswer } from '../partitions.ts'

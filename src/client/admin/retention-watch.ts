@@ -4,8 +4,8 @@
  * protect those settings: on Apache Kafka, and for values from a broker's configuration file.
  * Records can still be deleted between two checks.
  */
-import { AssertionError, NO_RETENTION } from '../../base/index.ts'
-import type { Timer } from '../../io/index.ts'
+import { AssertionError, NO_RETENTION } from '#foundation/base'
+import type { Timer } from '#foundation/io'
 import type { ClusterClient } from '../cluster-client.ts'
 import { alterConfigs, describeTopicConfigs } from './configs.ts'
 import type { ConfigValue } from './configs.ts'

@@ -1,8 +1,8 @@
 /** Asks the brokers for hanging or slow disks, and for partitions whose commits have stalled. */
-import { counted, diskStateText } from '../../base/index.ts'
-import type { DiskReading, StalledCommits } from '../../base/index.ts'
-import { within } from '../../io/index.ts'
-import { DescribeStallsRequest, DescribeStallsResponse } from '../../protocol/extensions/index.ts'
+import { counted, diskStateText } from '#foundation/base'
+import type { DiskReading, StalledCommits } from '#foundation/base'
+import { within } from '#foundation/io'
+import { DescribeStallsRequest, DescribeStallsResponse } from '#kafka/protocol/extensions'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { ClusterView } from './health.ts'
 

@@ -1,10 +1,10 @@
 /** What a streams group (KIP-1071) adds to the description of a group: tasks and a topology. */
-import { comparePartitions } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes, MetadataRequest, MetadataResponse } from '../../protocol/index.ts'
-import type { StreamsGroupDescribeResponse } from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+import { comparePartitions } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
+import { errorCodes, MetadataRequest, MetadataResponse } from '#kafka/protocol'
+import type { StreamsGroupDescribeResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 
 type Described = Decoded<typeof StreamsGroupDescribeResponse>['groups'][number]
 type Member = Described['members'][number]

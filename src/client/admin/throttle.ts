@@ -4,13 +4,13 @@
  *
  * Operators and other tools set these keys too, so a command removes only its own part of them.
  */
-import { byTopic, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { alterConfigs, alterTopicConfigs, describeTopicConfigs } from './configs.ts'
-import type { ConfigChange, TargetChanges } from './configs.ts'
+import { byTopic, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
+import { alterConfigs, alterTopicConfigs, describeTopicConfigs } from './configs.ts'
+import type { ConfigChange, TargetChanges } from './configs.ts'
 import { listReassignments } from './reassignments.ts'
 import type { Reassignment } from './reassignments.ts'
 import {

@@ -1,11 +1,8 @@
 /** Describes topics and their partitions, including eligible leader replicas (KIP-966). */
-import { slices } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import {
-  DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
-} from '../../protocol/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+import { slices } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
+import { DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError } from '../errors.ts'
 import type { TopicSelection } from '../partitions.ts'

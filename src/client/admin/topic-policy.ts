@@ -3,7 +3,7 @@
  * (KIP-108). Managed services have such a policy, which bounds some settings and forbids others. A
  * policy violation is reported only as free text, so each setting is validated separately.
  */
-import { errorCodes } from '../../protocol/index.ts'
+import { errorCodes } from '#kafka/protocol'
 import { checkError, KafkaError } from '../errors.ts'
 import { checkEnoughBrokers, createTopics } from './topics.ts'
 import type { CreatedTopic, NewTopic, Sender } from './topics.ts'

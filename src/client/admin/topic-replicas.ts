@@ -2,7 +2,7 @@
  * Chooses the replication factor and `min.insync.replicas` of a topic that a library creates.
  * Apache Kafka's default is one replica, however many brokers the cluster has.
  */
-import { isRetriable } from '../../protocol/index.ts'
+import { isRetriable } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { listBrokers } from './brokers.ts'

@@ -1,6 +1,6 @@
 /** Reads the sizes of topics in bytes, with one request to each broker. */
-import { partitionName } from '../../base/index.ts'
-import { DescribeLogDirsRequest, errorCodes } from '../../protocol/index.ts'
+import { partitionName } from '#foundation/base'
+import { DescribeLogDirsRequest, errorCodes } from '#kafka/protocol'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { KafkaError, isRetriable, UnreachableError } from '../errors.ts'
 import type { OnMissing } from '../partial.ts'

@@ -2,8 +2,9 @@
  * Creates and deletes topics, and adds partitions. Every broker forwards these requests to the
  * controller, so they can go to a {@link ClusterClient} or over a single connection.
  */
-import { present, ZERO_UUID } from '../../base/index.ts'
-import type { Uuid } from '../../base/index.ts'
+import { present, ZERO_UUID } from '#foundation/base'
+import type { Uuid } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
@@ -12,8 +13,7 @@ import {
   DeleteTopicsRequest,
   DeleteTopicsResponse,
   errorCodes,
-} from '../../protocol/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 

@@ -1,7 +1,7 @@
 /** Deletes the oldest records of a topic. A plan comes first, so that the user can see what would go. */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { within } from '../offsets/offset-spec.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'

@@ -6,7 +6,7 @@ import {
   groupConfigNames,
   topicConfig,
   topicConfigNames,
-} from '../../metadata/index.ts'
+} from '#kafka/metadata'
 import { unitOfSetting } from './units.ts'
 
 const TYPES = new Map<string, string | undefined>([

@@ -3,4 +3,4 @@
  * number. The console's page may import this file. The implementation is in `base`, because
  * `highwater start` needs it and must not load the client.
  */
-export { plainSetting, readableSetting, unitOfSetting } from '../../base/units/index.ts'
+export { plainSetting, readableSetting, unitOfSetting } from '#foundation/base/units'

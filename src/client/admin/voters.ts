@@ -7,7 +7,7 @@ import {
   RemoveRaftVoterResponse,
   UnregisterControllerRequest,
   UnregisterControllerResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, KafkaError } from '../errors.ts'
 import { askQuorum } from './quorum.ts'

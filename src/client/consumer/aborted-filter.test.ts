@@ -1,10 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import {
-  buildBatch,
-  buildEndTransactionMarker,
-  readBatchHeader,
-  stampBatch,
-} from '../../records/index.ts'
+import { buildBatch, buildEndTransactionMarker, readBatchHeader, stampBatch } from '#kafka/records'
 import { AbortedFilter } from './aborted-filter.ts'
 import type { AbortedTransaction } from './aborted-filter.ts'
 

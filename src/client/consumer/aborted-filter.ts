@@ -3,8 +3,8 @@
  * offset of each, and an abort marker in the log ends it
  * (org.apache.kafka.clients.consumer.internals.CompletedFetch).
  */
-import { isAbortMarker, isControl, isTransactional, lastOffsetOf } from '../../records/index.ts'
-import type { BatchHeader } from '../../records/index.ts'
+import { isAbortMarker, isControl, isTransactional, lastOffsetOf } from '#kafka/records'
+import type { BatchHeader } from '#kafka/records'
 
 export interface AbortedTransaction {
   readonly producerId: number

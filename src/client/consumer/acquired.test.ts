@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { buildBatch, stampBatch } from '../../records/index.ts'
+import { buildBatch, stampBatch } from '#kafka/records'
 import type { ConsumedRecord, RecordSource } from '../record.ts'
 import { acknowledgementsOf, acquiredBatches, acquiredOffsets } from './acquired.ts'
 import type { Verdict } from './acquired.ts'

@@ -1,8 +1,8 @@
 /**
  * Finds the records that a ShareFetch has acquired, and builds their acknowledgements (KIP-932).
  */
-import { isTransactional, wholeBatches } from '../../records/index.ts'
-import type { BatchHeader } from '../../records/index.ts'
+import { isTransactional, wholeBatches } from '#kafka/records'
+import type { BatchHeader } from '#kafka/records'
 import type { ConsumedRecord, RecordSource } from '../record.ts'
 import { batchesOf, isUnreadable } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'

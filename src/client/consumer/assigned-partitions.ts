@@ -1,7 +1,7 @@
 /** Reads the partitions that a consumer group of either protocol has assigned, and commits. */
-import { partitionName, present } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { repeat } from '../../io/index.ts'
+import { partitionName, present } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { repeat } from '#foundation/io'
 import { committedOffsets } from '../admin/groups.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { Commit } from '../offsets/commit.ts'

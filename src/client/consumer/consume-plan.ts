@@ -1,7 +1,7 @@
 /** Turns a requested range into start and end offsets for each partition. */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'

@@ -2,8 +2,8 @@
  * Handles the deletion of a topic that is being read. A new topic of the same name is a different
  * log, and only the topic id tells the two apart.
  */
-import type { TopicPartition, Uuid } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import type { TopicPartition, Uuid } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { retry } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'

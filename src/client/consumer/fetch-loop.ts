@@ -4,20 +4,20 @@
  * truncation. If the consume plan has the topic's id, the loop also detects that the topic was
  * deleted.
  */
-import { partitionName, ZERO_UUID } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { repeat } from '../../io/index.ts'
-import { errorCodes, isRetriable as isRetriableCode } from '../../protocol/index.ts'
+import { partitionName, ZERO_UUID } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { repeat } from '#foundation/io'
+import { errorCodes, isRetriable as isRetriableCode } from '#kafka/protocol'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, isRetriable } from '../errors.ts'
+import { listOffsets, START } from '../offsets/list-offsets.ts'
+import type { Isolation } from '../offsets/list-offsets.ts'
+import { findLeaderships, PARTITION_CHECK_MS } from '../partitions.ts'
 import { deletionError, findDeletions } from './deleted-topics.ts'
 import type { Deletion, IdentifiedPartition } from './deleted-topics.ts'
 import { batchesOf, fetchOnce, fetchById } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'
-import { listOffsets, START } from '../offsets/list-offsets.ts'
-import type { Isolation } from '../offsets/list-offsets.ts'
-import { findLeaderships, PARTITION_CHECK_MS } from '../partitions.ts'
 
 /** The loop gives up after failing for this long without progress. */
 const FAILING_MS_MAX = 60_000

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { buildBatch, stampBatch } from '../../records/index.ts'
+import { buildBatch, stampBatch } from '#kafka/records'
 import { batchesOf, DamagedBatchError } from './fetch.ts'
 import type { FetchedPartition } from './fetch.ts'
 

@@ -1,7 +1,8 @@
 /** Sends one Fetch request and decodes the batches in its response. */
-import { partitionName, ZERO_UUID } from '../../base/index.ts'
-import type { TopicPartition, Uuid } from '../../base/index.ts'
-import { FetchRequest, FetchResponse } from '../../protocol/index.ts'
+import { partitionName, ZERO_UUID } from '#foundation/base'
+import type { TopicPartition, Uuid } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
+import { FetchRequest, FetchResponse } from '#kafka/protocol'
 import {
   isLogAppendTime,
   offsetEndOf,
@@ -9,10 +10,9 @@ import {
   readRecords,
   verifyBatch,
   wholeBatches,
-} from '../../records/index.ts'
-import type { BatchHeader } from '../../records/index.ts'
-import type { NodeConnection, SendOptions } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/records'
+import type { BatchHeader } from '#kafka/records'
+import type { NodeConnection, SendOptions } from '#kafka/rpc'
 import { isolationLevels } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
 import type { ConsumedRecord, RecordSource } from '../record.ts'

@@ -3,8 +3,8 @@
  * that stops at the end of its partitions needs to know that. A heartbeat response does not say so:
  * an empty assignment may mean "no partitions for you" or "not yet".
  */
-import { partitionName } from '../../base/index.ts'
-import { sleepUnlessAborted } from '../../io/index.ts'
+import { partitionName } from '#foundation/base'
+import { sleepUnlessAborted } from '#foundation/io'
 import { findGroup } from '../admin/group-description.ts'
 import type { GroupDescription } from '../admin/group-description.ts'
 import type { ClusterClient } from '../cluster-client.ts'

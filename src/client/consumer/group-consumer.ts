@@ -1,6 +1,6 @@
 /** Consumes as a member of a classic group: runs one fetch loop per generation. */
-import type { TopicPartition } from '../../base/index.ts'
-import { aborted } from '../../io/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import { aborted } from '#foundation/io'
 import type { ClusterClient } from '../cluster-client.ts'
 import { planAssigned, readAndCommit, withNewPartitionsFromStart } from './assigned-partitions.ts'
 import type { GroupConsumerOptions } from './assigned-partitions.ts'

@@ -2,9 +2,10 @@
  * A member of a consumer group of the classic protocol: joins, assigns if it is made the leader,
  * sends heartbeats, commits, leaves.
  */
-import type { TopicPartition } from '../../base/index.ts'
-import { repeat } from '../../io/index.ts'
-import type { Timer } from '../../io/index.ts'
+import type { TopicPartition } from '#foundation/base'
+import { repeat } from '#foundation/io'
+import type { Timer } from '#foundation/io'
+import type { Decoded } from '#kafka/codec'
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
@@ -20,9 +21,8 @@ import {
   SyncGroupRequest,
   SyncGroupResponse,
   writeConsumerProtocol,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'

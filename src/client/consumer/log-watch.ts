@@ -8,11 +8,11 @@
  * already waiting. A caller that arrives during that wait is served on a spare connection, until
  * the main Fetch is sent again.
  */
-import { AssertionError, INT32_MAX, partitionName, ZERO_UUID } from '../../base/index.ts'
-import type { Uuid } from '../../base/index.ts'
-import { sleep } from '../../io/index.ts'
-import type { Clock } from '../../io/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+import { AssertionError, INT32_MAX, partitionName, ZERO_UUID } from '#foundation/base'
+import type { Uuid } from '#foundation/base'
+import { sleep } from '#foundation/io'
+import type { Clock } from '#foundation/io'
+import type { NodeConnection } from '#kafka/rpc'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { sendFetch } from './fetch.ts'

@@ -2,11 +2,11 @@
  * Consumes as a member of a KIP-848 group. When the assignment changes, the member commits, gives
  * up only the revoked partitions, and keeps its position in the other partitions.
  */
-import { partitionKey, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { aborted } from '../../io/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+import { partitionKey, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { aborted } from '#foundation/io'
+import { errorCodes } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { retry } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
@@ -16,9 +16,9 @@ import { planAssigned, readAndCommit, withNewPartitionsFromStart } from './assig
 import type { GroupConsumerOptions } from './assigned-partitions.ts'
 import { deletionTeller } from './deleted-topics.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
+import { untilFullyAssigned } from './full-assignment.ts'
 import { Membership } from './membership.ts'
 import type { Assignment } from './membership.ts'
-import { untilFullyAssigned } from './full-assignment.ts'
 
 /** The member gives up after failing to commit, or to read offsets, for this long. */
 const FAILING_MS_MAX = 60_000

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, it, vi } from 'vitest'
-import { aborted } from '../../io/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { aborted } from '#foundation/io'
+import { errorCodes } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'
 import { Membership } from './membership.ts'
 

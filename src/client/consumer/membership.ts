@@ -3,18 +3,18 @@
  * a share group (KIP-932). The heartbeat request does all of that: it joins the group, keeps the
  * session alive, receives the assignment, confirms revoked partitions, and leaves the group.
  */
-import { comparePartitions, partitionName, randomUuid, retryDelayMs } from '../../base/index.ts'
-import type { TopicPartition, Uuid } from '../../base/index.ts'
-import { sleepUnlessAborted } from '../../io/index.ts'
+import { comparePartitions, partitionName, randomUuid, retryDelayMs } from '#foundation/base'
+import type { TopicPartition, Uuid } from '#foundation/base'
+import { sleepUnlessAborted } from '#foundation/io'
+import type { Decoded } from '#kafka/codec'
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
   errorCodes,
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { checkGroupFeature, mustServe } from '../admin/group-features.ts'
 import type { NewGroupKind } from '../admin/group-features.ts'
 import { Backoff } from '../backoff.ts'

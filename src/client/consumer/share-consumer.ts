@@ -2,10 +2,10 @@
  * Consumes a queue as a member of a share group (KIP-932). For each leader one loop acquires
  * records, hands them over, and acknowledges them before it asks for more.
  */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { aborted, sleepUnlessAborted } from '../../io/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { aborted, sleepUnlessAborted } from '#foundation/io'
+import { errorCodes } from '#kafka/protocol'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError, isRetriable } from '../errors.ts'
@@ -17,9 +17,9 @@ import type { AcquiredBatch, Verdict } from './acquired.ts'
 import { Allowance } from './allowance.ts'
 import { deletionTeller } from './deleted-topics.ts'
 import { batchesOf } from './fetch.ts'
+import { untilFullyAssigned } from './full-assignment.ts'
 import { Membership } from './membership.ts'
 import type { AssignedPartition, MembershipOptions } from './membership.ts'
-import { untilFullyAssigned } from './full-assignment.ts'
 import { ShareSession } from './share-session.ts'
 import type { PartitionAcknowledgements, ShareFetchPartition } from './share-session.ts'
 

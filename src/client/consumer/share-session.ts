@@ -3,17 +3,17 @@
  * the connection closes, the broker releases the member's records. The session's requests are
  * numbered, so they are sent one at a time.
  */
-import { INT32_MAX, partitionKey, partitionName } from '../../base/index.ts'
-import type { Uuid } from '../../base/index.ts'
+import { INT32_MAX, partitionKey, partitionName } from '#foundation/base'
+import type { Uuid } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
 import {
   errorCodes,
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
   ShareFetchRequest,
   ShareFetchResponse,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import { checkGroupFeature, mustServe } from '../admin/group-features.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { renews } from './acquired.ts'

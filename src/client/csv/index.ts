@@ -1,6 +1,6 @@
 /** Splits CSV into rows. The library loads at the first use. */
 import type * as CsvParse from 'csv-parse/sync'
-import { loadPackage } from '../../base/index.ts'
+import { loadPackage } from '#foundation/base'
 
 /** What spreadsheets put between cells. */
 export const SEPARATORS = [',', ';', '\t', '|']

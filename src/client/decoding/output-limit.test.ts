@@ -4,9 +4,9 @@
  * @module-tag ci
  */
 import { expect, it } from 'vitest'
+import { Prng } from '#foundation/base'
+import { coordinatorTopics } from '#kafka/metadata'
 import { seeds } from '../../../test/harness/depth.ts'
-import { Prng } from '../../base/index.ts'
-import { coordinatorTopics } from '../../metadata/index.ts'
 import { fromHex, indentJson } from './bytes.ts'
 import { AvroOutput } from './codecs/avro-binary.ts'
 import { avroSample } from './codecs/avro-samples.fixture.ts'

@@ -1,7 +1,7 @@
 /** The types that describe schemas, codecs and decoded records. */
 
-import type { AvroType } from '../../formats/avro/index.ts'
-import type { Dependency } from '../../formats/index.ts'
+import type { Dependency } from '#kafka/schemas'
+import type { AvroType } from '#kafka/schemas/avro'
 
 export interface Schema {
   readonly type: 'AVRO' | 'PROTOBUF' | 'JSON'

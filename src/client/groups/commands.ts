@@ -2,7 +2,7 @@
  * Builds commands that a user may copy into a POSIX shell. The group and topic names in those
  * commands are untrusted input.
  */
-import type { TopicPartition } from '../../base/index.ts'
+import type { TopicPartition } from '#foundation/base'
 import type { GroupRef } from '../admin/groups.ts'
 
 export interface PartitionPosition extends TopicPartition {

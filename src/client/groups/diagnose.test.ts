@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { present } from '../../base/index.ts'
+import { present } from '#foundation/base'
 import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
 import { compareWithLog } from '../admin/lag.ts'
 import { JOB_QUEUE_CLIENT_ID } from '../job-queue-names.ts'

@@ -4,11 +4,11 @@
  * A consumer's progress shows only when it commits, and healthy groups rebalance and wait for
  * transactions too. So most causes count only after they have lasted for a few commit intervals.
  */
-import { formatAgo, partitionName, someOf } from '../../base/index.ts'
-import { totalLag, unknownLags, unreadRecords } from '../admin/lag.ts'
-import { commandLine, readAndSkip } from './commands.ts'
+import { formatAgo, partitionName, someOf } from '#foundation/base'
 import { queueDelayedBy } from '../admin/delay-group.ts'
+import { totalLag, unknownLags, unreadRecords } from '../admin/lag.ts'
 import { isOutboxGroup } from '../admin/outbox-group.ts'
+import { commandLine, readAndSkip } from './commands.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import { longJobs, noWorkers, runsJobs, WAITING_JOBS } from './job-queues.ts'

@@ -1,6 +1,6 @@
 /** The type that describes one cause of a group's lag, and the wording that all causes share. */
-import { partitionName, someOf } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { partitionName, someOf } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import type { Holder } from '../transactions/holders.ts'
 import type { PartitionPosition } from './commands.ts'
 import type { Watch } from './watch.ts'

@@ -2,8 +2,8 @@
  * Asks the brokers to flush a group's offsets, so that an offset reset survives a power cut of all
  * brokers.
  */
-import { FlushGroupRequest, FlushGroupResponse } from '../../protocol/extensions/index.ts'
-import { RpcError } from '../../rpc/index.ts'
+import { FlushGroupRequest, FlushGroupResponse } from '#kafka/protocol/extensions'
+import { RpcError } from '#kafka/rpc'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, UnreachableError } from '../errors.ts'
 

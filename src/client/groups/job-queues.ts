@@ -1,9 +1,9 @@
 /**
- * Diagnoses the lag of the two groups of a job queue (`src/queue`). Pure. Their offsets stand still
+ * Diagnoses the lag of the two groups of a job queue (`src/libraries/queue`). Pure. Their offsets stand still
  * by design: one group waits until delayed jobs are due, and the other group waits for jobs that
  * may run for hours. Skipping a record in either group would lose a job.
  */
-import { formatAgo } from '../../base/index.ts'
+import { formatAgo } from '#foundation/base'
 import type { GroupDescription } from '../admin/group-description.ts'
 import { JOB_QUEUE_CLIENT_ID } from '../job-queue-names.ts'
 import { namesOf } from './finding.ts'

@@ -1,7 +1,7 @@
 /** Moves a group's offsets in two steps, so that the user can see the plan first. */
-import { byTopic, comparePartitions, partitionName, someOf } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorName } from '../../protocol/index.ts'
+import { byTopic, comparePartitions, partitionName, someOf } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorName } from '#kafka/protocol'
 import type { GroupDescription } from '../admin/group-description.ts'
 import { groupOffsets, setGroupOffsets } from '../admin/group-offsets.ts'
 import type { GroupRef } from '../admin/groups.ts'

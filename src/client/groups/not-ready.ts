@@ -1,5 +1,5 @@
 /** Says why a streams group has members, but no tasks for them. */
-import { someOf } from '../../base/index.ts'
+import { someOf } from '#foundation/base'
 import type { Case, Finding } from './finding.ts'
 import { conditions, lastedMs } from './watch.ts'
 

@@ -4,7 +4,7 @@
  * (org.apache.kafka.tools.consumer.group.CsvUtils), quoted as in RFC 4180. They are also read as a
  * spreadsheet saves them: with another separator, a header, empty cells and formatted numbers.
  */
-import { INT32_MAX, partitionName } from '../../base/index.ts'
+import { INT32_MAX, partitionName } from '#foundation/base'
 import { SEPARATORS, splitCsv } from '../csv/index.ts'
 import { ArgumentError } from '../errors.ts'
 import type { PartitionPosition } from './commands.ts'

@@ -2,7 +2,7 @@
  * Finds the oldest record that a group has not read. If a record has made the group's consumers
  * crash, it is most likely that record.
  */
-import { partitionName } from '../../base/index.ts'
+import { partitionName } from '#foundation/base'
 import { askEachLeader, partitionsInBulk } from '../admin/bulk-offsets.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { batchesOf, fetchOnce, isUnreadable } from '../consumer/fetch.ts'

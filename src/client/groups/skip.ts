@@ -2,9 +2,9 @@
  * Moves a group past exactly one record: the first that it has not committed in a partition.
  * Without a committed offset, that is the first record of the log.
  */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
 import { describeGroup } from '../admin/group-description.ts'
 import { setGroupOffsets } from '../admin/group-offsets.ts'
 import { committedOffsets } from '../admin/groups.ts'

@@ -2,7 +2,7 @@
  * Tracks each partition in which a group has unread records, for as long as the group's offset in
  * that partition stays the same. Pure.
  */
-import { partitionName } from '../../base/index.ts'
+import { partitionName } from '#foundation/base'
 import { isRebalancing, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
 import { misassignedPartitions } from './subscriptions.ts'

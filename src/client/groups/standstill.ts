@@ -7,7 +7,7 @@
  * - The members that take the partition leave, one after the other. Only then is a skip offered.
  * - The member has had time for all the records that it can have fetched, even if it is very slow.
  */
-import { formatAgo, partitionName } from '../../base/index.ts'
+import { formatAgo, partitionName } from '#foundation/base'
 import { readAndSkip, readCommand } from './commands.ts'
 import type { PartitionPosition } from './commands.ts'
 import { figure, namesOf } from './finding.ts'

@@ -4,8 +4,8 @@
  * In a classic group one member assigns the partitions. kafkajs then assigns only that member's own
  * topics, also to members that have not subscribed to them and so drop them (tulios/kafkajs#1040).
  */
-import { PartitionMap } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { PartitionMap } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import type { GroupDescription } from '../admin/group-description.ts'
 import type { GroupSummary } from '../admin/groups.ts'
 

@@ -2,8 +2,8 @@
  * Diagnoses the two ways in which an open transaction blocks a group: uncommitted records, and
  * pending offsets. Pure.
  */
-import { formatAgo, partitionName, someOf } from '../../base/index.ts'
-import { OFFSETS_TOPIC } from '../../metadata/index.ts'
+import { formatAgo, partitionName, someOf } from '#foundation/base'
+import { OFFSETS_TOPIC } from '#kafka/metadata'
 import type { Holder } from '../transactions/holders.ts'
 import { commandLine } from './commands.ts'
 import { figure, namesOf } from './finding.ts'

@@ -2,7 +2,7 @@
  * Accumulates successive observations of a group into one state. Pure. The size of that state does
  * not grow with the number of observations.
  */
-import { partitionName } from '../../base/index.ts'
+import { partitionName } from '#foundation/base'
 import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
 import { isHeld, isRebalancing, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'

@@ -1,6 +1,6 @@
 /** Asks the nodes what a share group has in flight. Only each partition's leader knows that. */
-import { comparePartitions, partitionName } from '../../base/index.ts'
-import type { ShareGroupReport, SharePartitionReport } from '../../http-reports/index.ts'
+import { comparePartitions, partitionName } from '#foundation/base'
+import type { ShareGroupReport, SharePartitionReport } from '#kafka/http-reports'
 import { listBrokers } from '../admin/brokers.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { UnreachableError } from '../errors.ts'

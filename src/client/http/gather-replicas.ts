@@ -1,5 +1,5 @@
 /** Asks the nodes how much of each replica is on its disk. */
-import type { ReplicaDurability } from '../../http-reports/index.ts'
+import type { ReplicaDurability } from '#kafka/http-reports'
 import type { Address } from '../address.ts'
 import { listBrokers } from '../admin/brokers.ts'
 import type { TopicState } from '../admin/topic-partitions.ts'

@@ -6,7 +6,7 @@ import type {
   CommittedOffsetsReport,
   HighWatermarksReport,
   TrafficReport,
-} from '../../http-reports/index.ts'
+} from '#kafka/http-reports'
 import type { ClusterClient } from '../cluster-client.ts'
 import { UnreachableError } from '../errors.ts'
 import { joinLag, joinTraffic } from './join-history.ts'

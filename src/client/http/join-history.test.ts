@@ -4,7 +4,7 @@ import type {
   HighWatermarksReport,
   SampledValue,
   TrafficReport,
-} from '../../http-reports/index.ts'
+} from '#kafka/http-reports'
 import { joinLag, joinTraffic } from './join-history.ts'
 
 /** One value for each slot from 1 on. */

@@ -3,7 +3,7 @@
  * metrics, and only since its start, so the result says where a node's data is missing instead of
  * counting that data as 0.
  */
-import { partitionName } from '../../base/index.ts'
+import { partitionName } from '#foundation/base'
 import type {
   CommittedOffsetsReport,
   HighWatermarksReport,
@@ -11,7 +11,7 @@ import type {
   SampledValue,
   TrafficMetric,
   TrafficReport,
-} from '../../http-reports/index.ts'
+} from '#kafka/http-reports'
 
 export interface Answers<Report> {
   /** By node id. */

@@ -3,9 +3,9 @@
  * client gets each port from the broker's `http.listener` with DescribeConfigs. The HTTP response
  * identifies the node that sent it.
  */
-import type { NodeEvent, NodeReport } from '../../http-reports/index.ts'
-import { isLoopback } from '../../io/index.ts'
-import type { FetchJson } from '../../io/index.ts'
+import { isLoopback } from '#foundation/io'
+import type { FetchJson } from '#foundation/io'
+import type { NodeEvent, NodeReport } from '#kafka/http-reports'
 import { formatAddress } from '../address.ts'
 import type { Broker } from '../admin/brokers.ts'
 import { brokerSettings } from '../admin/effective-configs.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { loadRoutes } from '../../http/index.ts'
-import { nodeClock } from '../../io/index.ts'
+import { nodeClock } from '#foundation/io'
+import { loadRoutes } from '#broker/http'
 import { readEndsOfAll, readReplicasOfAll } from './read-replicas.ts'
 
 /** No two figures of a replica are equal, so a mix-up shows. */

@@ -1,6 +1,6 @@
 /** Reads `/api/durability` from all nodes. */
-import { slices } from '../../base/index.ts'
-import type { BriefReplica, ReplicaDurability } from '../../http-reports/index.ts'
+import { slices } from '#foundation/base'
+import type { BriefReplica, ReplicaDurability } from '#kafka/http-reports'
 import type { ClusterClient } from '../cluster-client.ts'
 import { UnreachableError } from '../errors.ts'
 import { getJson } from './node-http.ts'

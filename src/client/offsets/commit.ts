@@ -1,8 +1,8 @@
 /** Commits a group's offsets. */
-import { byTopic } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+import { byTopic } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { OffsetCommitRequest, OffsetCommitResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 
 /** The last version that uses topic names instead of ids. */
 const VERSION_MAX = 9

@@ -3,11 +3,11 @@
  * refuses to list its end, but still serves its committed records, and each Fetch response carries
  * its high watermark.
  */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import { sendListOffsets } from '../../rpc/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { errorCodes } from '#kafka/protocol'
+import { sendListOffsets } from '#kafka/rpc'
+import type { NodeConnection } from '#kafka/rpc'
 import type { ClusterClient } from '../cluster-client.ts'
 import { fetchOnce } from '../consumer/fetch.ts'
 import { checkError, isRetriable, KafkaError } from '../errors.ts'

@@ -1,6 +1,6 @@
 /** Asks the cluster which partitions exist and which offsets an OffsetSpec stands for. */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError } from '../errors.ts'
 import { END, listOffsets, START } from './list-offsets.ts'

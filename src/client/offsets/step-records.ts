@@ -3,8 +3,8 @@
  * is not enough, because transaction markers, aborted transactions and compaction leave offsets
  * without a record. So this file reads the records in between.
  */
-import { partitionName, present } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { partitionName, present } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
 import type { ClusterClient } from '../cluster-client.ts'
 import { FetchLoop } from '../consumer/fetch-loop.ts'
 import { isUnreadable } from '../consumer/fetch.ts'

@@ -1,6 +1,6 @@
-import type { nodeClientIo } from '../../io/index.ts'
-import type { ClientSecurity } from '../../rpc/index.ts'
-import { readClientSecurity } from '../../security/index.ts'
+import type { nodeClientIo } from '#foundation/io'
+import type { ClientSecurity } from '#kafka/rpc'
+import { readClientSecurity } from '#kafka/security'
 import type { ConnectionOptions } from './types.ts'
 
 /** Refuses a setting without effect: its user may believe that the connection is protected. */

@@ -1,5 +1,5 @@
 /** Creates the client of a library (job queue or replicated log) from the user's options. */
-import type { nodeClientIo } from '../../io/index.ts'
+import type { nodeClientIo } from '#foundation/io'
 import { parseBootstrap } from '../address.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { ConnectionPool } from '../connection-pool.ts'

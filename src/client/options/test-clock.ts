@@ -1,4 +1,4 @@
-import type { Clock, Io } from '../../io/index.ts'
+import type { Clock, Io } from '#foundation/io'
 
 /**
  * Under this key `highwater/testing` puts a clock into the options of a queue or a replicated log, so that

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { readBatchHeader, readRecords } from '../../records/index.ts'
-import type { RecordDraft } from '../../records/index.ts'
+import { readBatchHeader, readRecords } from '#kafka/records'
+import type { RecordDraft } from '#kafka/records'
 import { BatchQueue, estimateSize } from './batch-queue.ts'
 import type { ProducerIdentity } from './batch-queue.ts'
 

@@ -1,7 +1,7 @@
 /** Queues one partition's records as batches. Only the first batch is ever in flight. */
-import { assert, INT32_MAX } from '../../base/index.ts'
-import { buildBatch } from '../../records/index.ts'
-import type { Codec, RecordDraft } from '../../records/index.ts'
+import { assert, INT32_MAX } from '#foundation/base'
+import { buildBatch } from '#kafka/records'
+import type { Codec, RecordDraft } from '#kafka/records'
 
 export interface ProducerIdentity {
   readonly producerId: number

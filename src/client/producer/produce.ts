@@ -1,11 +1,6 @@
 /** Sends one Produce request, and reads its response. */
-import {
-  MetadataRequest,
-  MetadataResponse,
-  ProduceRequest,
-  ProduceResponse,
-} from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+import { MetadataRequest, MetadataResponse, ProduceRequest, ProduceResponse } from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
 import type { TopicMetadata } from '../cluster-client.ts'
 
 /**

@@ -3,10 +3,10 @@
  * batch per partition, which keeps records in order. The next batches grow while a request is in
  * flight, and a slow leader does not delay the other leaders.
  */
-import { present } from '../../base/index.ts'
-import type { Timer } from '../../io/index.ts'
-import { errorCodes, InitProducerIdRequest, InitProducerIdResponse } from '../../protocol/index.ts'
-import type { Codec } from '../../records/index.ts'
+import { present } from '#foundation/base'
+import type { Timer } from '#foundation/io'
+import { errorCodes, InitProducerIdRequest, InitProducerIdResponse } from '#kafka/protocol'
+import type { Codec } from '#kafka/records'
 import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { ArgumentError, KafkaError, isRetriable } from '../errors.ts'

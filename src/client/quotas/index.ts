@@ -1,13 +1,13 @@
 /** Reads and changes the client quotas of any Kafka cluster (KIP-546). */
-import { parseSize, sortedByText } from '../../base/index.ts'
-import type { ClientQuotaEntity } from '../../metadata/index.ts'
+import { parseSize, sortedByText } from '#foundation/base'
+import type { ClientQuotaEntity } from '#kafka/metadata'
 import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
-} from '../../protocol/index.ts'
-import { CLIENT_QUOTAS, IP_QUOTA, matchTypes } from '../../security/quotas/index.ts'
+} from '#kafka/protocol'
+import { CLIENT_QUOTAS, IP_QUOTA, matchTypes } from '#kafka/security/quotas'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError } from '../errors.ts'
 

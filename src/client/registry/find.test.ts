@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { FetchJson } from '../../io/index.ts'
+import type { FetchJson } from '#foundation/io'
 import type { ClusterClient } from '../cluster-client.ts'
 import { UnreachableError } from '../errors.ts'
 import { findRegistry } from './index.ts'

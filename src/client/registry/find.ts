@@ -2,8 +2,8 @@
  * Finds the registry that a Highwater cluster serves itself, by the brokers' `schema.registry.listener`.
  * It asks only the hosts of brokers, and logs in only over HTTPS or loopback.
  */
-import { someOf } from '../../base/index.ts'
-import { isLoopback, isPrivateUrl } from '../../io/index.ts'
+import { someOf } from '#foundation/base'
+import { isLoopback, isPrivateUrl } from '#foundation/io'
 import type { Address } from '../address.ts'
 import { brokerSettings } from '../admin/effective-configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'

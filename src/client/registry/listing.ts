@@ -1,5 +1,5 @@
 /** Reads many versions with few requests, also from a registry that can only give one at a time. */
-import { slices } from '../../base/index.ts'
+import { slices } from '#foundation/base'
 import type { ListedVersion, SchemaRegistry } from './registry.ts'
 import { orAbsent } from './requests.ts'
 import type { Version } from './shapes.ts'

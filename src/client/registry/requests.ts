@@ -1,6 +1,6 @@
 /** Sends a request to a schema registry's servers. Its error messages contain no secrets. */
 import * as v from 'valibot'
-import type { FetchJson } from '../../io/index.ts'
+import type { FetchJson } from '#foundation/io'
 import type { RegistryAccess } from './access.ts'
 
 /** Those of Confluent's error codes on which this client acts. */

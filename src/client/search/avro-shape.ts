@@ -3,7 +3,7 @@
  * looks like a record with one field, and an enum looks like a string. The outline tells them
  * apart. Pure.
  */
-import type { AvroType } from '../../formats/avro/index.ts'
+import type { AvroType } from '#kafka/schemas/avro'
 import type { Codec } from '../decoding/index.ts'
 
 export type Shape =

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { buildBatch, readRecords } from '../../records/index.ts'
+import { buildBatch, readRecords } from '#kafka/records'
 import { guessNumber } from '../decoding/index.ts'
 import { Matcher } from './matcher.ts'
 import type { Decode } from './matcher.ts'

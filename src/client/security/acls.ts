@@ -6,9 +6,9 @@ import {
   DeleteAclsResponse,
   DescribeAclsRequest,
   DescribeAclsResponse,
-} from '../../protocol/index.ts'
-import { ANY } from '../../security/acls/index.ts'
-import type { Acl, AclFilter } from '../../security/acls/index.ts'
+} from '#kafka/protocol'
+import { ANY } from '#kafka/security/acls'
+import type { Acl, AclFilter } from '#kafka/security/acls'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { parseProperties } from '../../security/index.ts'
-import { readClientSasl } from '../../security/sasl/index.ts'
+import { parseProperties } from '#kafka/security'
+import { readClientSasl } from '#kafka/security/sasl'
 import { clientSettings } from './client-settings.ts'
 import { serviceAcls } from './rules.ts'
 

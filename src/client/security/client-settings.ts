@@ -1,7 +1,7 @@
 /** The settings with which a SCRAM user's clients reach the cluster. */
-import { BrokerSettings, planListeners } from '../../metadata/index.ts'
-import type { Acl } from '../../security/acls/index.ts'
-import { SCRAM_MECHANISMS, scramMechanism, usesSasl } from '../../security/sasl/index.ts'
+import { BrokerSettings, planListeners } from '#kafka/metadata'
+import type { Acl } from '#kafka/security/acls'
+import { SCRAM_MECHANISMS, scramMechanism, usesSasl } from '#kafka/security/sasl'
 import { formatAddress } from '../address.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { wordsOf } from './rules.ts'

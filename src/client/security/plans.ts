@@ -1,6 +1,6 @@
 /** Says what a change of users or ACLs would do, before it is made. The functions throw KafkaError. */
-import { formatAcl } from '../../security/acls/index.ts'
-import type { Acl, Caller } from '../../security/acls/index.ts'
+import { formatAcl } from '#kafka/security/acls'
+import type { Acl, Caller } from '#kafka/security/acls'
 import type { ClusterClient } from '../cluster-client.ts'
 import { nullOnError } from '../partial.ts'
 import { listQuotas, quotaText } from '../quotas/index.ts'

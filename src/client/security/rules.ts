@@ -13,8 +13,8 @@ import {
   resourceTypes,
   whyAclNeverMatches,
   WILDCARD,
-} from '../../security/acls/index.ts'
-import type { Acl, Operation, ResourceType } from '../../security/acls/index.ts'
+} from '#kafka/security/acls'
+import type { Acl, Operation, ResourceType } from '#kafka/security/acls'
 import { ArgumentError } from '../errors.ts'
 
 // The same ACLs as with kafka-acls, so that either tool can remove what the other has added.

@@ -2,15 +2,15 @@
  * SCRAM users (KIP-554). A request may change only one credential of a user, so each mechanism takes
  * its own call. The functions throw KafkaError.
  */
+import type { Decoded } from '#kafka/codec'
 import {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
-} from '../../protocol/index.ts'
-import { saltPassword, SCRAM_SALT_BYTES, scramMechanism } from '../../security/sasl/index.ts'
-import type { ScramMechanism } from '../../security/sasl/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
+import { saltPassword, SCRAM_SALT_BYTES, scramMechanism } from '#kafka/security/sasl'
+import type { ScramMechanism } from '#kafka/security/sasl'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Acl, ResourceType } from '../../security/acls/index.ts'
+import type { Acl, ResourceType } from '#kafka/security/acls'
 import { aclsOf } from './rules.ts'
 import { aclWarnings } from './warnings.ts'
 import type { KnownPolicy } from './warnings.ts'

@@ -10,8 +10,8 @@ import {
   patternTypes,
   permissionTypes,
   WILDCARD,
-} from '../../security/acls/index.ts'
-import type { Acl, Caller } from '../../security/acls/index.ts'
+} from '#kafka/security/acls'
+import type { Acl, Caller } from '#kafka/security/acls'
 import { resourceText, wordsOf } from './rules.ts'
 
 /** How a cluster decides. Null: the user cannot read that setting. */

@@ -6,7 +6,7 @@
  * transaction. That makes version 1 of the transaction protocol, which every broker supports, safe
  * to use (KIP-890).
  */
-import type { TopicPartition } from '../../base/index.ts'
+import type { TopicPartition } from '#foundation/base'
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
@@ -25,10 +25,10 @@ import {
   ProduceResponse,
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../protocol/index.ts'
-import { buildBatch } from '../../records/index.ts'
-import type { Codec, RecordDraft } from '../../records/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { Codec, RecordDraft } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'

@@ -1,6 +1,7 @@
 /** Lists, describes and aborts transactions through their coordinators (KIP-664). */
-import { comparePartitions } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { comparePartitions } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import type { Decoded } from '#kafka/codec'
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
@@ -9,8 +10,7 @@ import {
   InitProducerIdResponse,
   ListTransactionsRequest,
   ListTransactionsResponse,
-} from '../../protocol/index.ts'
-import type { Decoded } from '../../wire/index.ts'
+} from '#kafka/protocol'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'

@@ -1,5 +1,5 @@
 /** Describes what aborting a transaction would lose, in sentences without a full stop. */
-import { partitionName, someOf } from '../../base/index.ts'
+import { partitionName, someOf } from '#foundation/base'
 import type { TransactionDescription } from './coordinator.ts'
 import type { HangingTransaction } from './hanging.ts'
 

@@ -2,16 +2,16 @@
  * Finds and aborts hanging transactions (KIP-664). A transaction hangs if it is open in a partition
  * but no coordinator will write a marker there. It blocks read_committed consumers and compaction.
  */
-import { byTopic, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
+import { byTopic, partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { TRANSACTIONS_TOPIC } from '#kafka/metadata'
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
   errorCodes,
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
-} from '../../protocol/index.ts'
+} from '#kafka/protocol'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'

@@ -1,10 +1,10 @@
 /**
  * Finds the owners of the open transactions in partitions, as far as the user's permissions allow.
  */
-import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
-import { DescribeAclsRequest, DescribeAclsResponse, errorCodes } from '../../protocol/index.ts'
-import { ANY } from '../../security/acls/index.ts'
+import { partitionName } from '#foundation/base'
+import type { TopicPartition } from '#foundation/base'
+import { DescribeAclsRequest, DescribeAclsResponse, errorCodes } from '#kafka/protocol'
+import { ANY } from '#kafka/security/acls'
 import type { ClusterClient } from '../cluster-client.ts'
 import { nullOnError } from '../partial.ts'
 import { findHanging, openTransactions, ownersOf } from './hanging.ts'

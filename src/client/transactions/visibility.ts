@@ -2,13 +2,13 @@
  * Finds out whether the user may see all transactional ids. Brokers silently leave out the ids that
  * a user may not describe.
  */
-import { randomUuid } from '../../base/index.ts'
+import { randomUuid } from '#foundation/base'
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
   errorCodes,
-} from '../../protocol/index.ts'
-import { patternTypes, resourceTypes } from '../../security/acls/index.ts'
+} from '#kafka/protocol'
+import { patternTypes, resourceTypes } from '#kafka/security/acls'
 import type { ClusterClient } from '../cluster-client.ts'
 import { nullOnError } from '../partial.ts'
 import { aclsIfAny } from '../security/index.ts'

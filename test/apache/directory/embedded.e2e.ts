@@ -1,7 +1,7 @@
 /** The embedded log marks commits in a byte of their records that Apache Kafka must ignore. */
 import { expect, test } from 'vitest'
 
-import { openLog } from '../../../src/embedded/index.ts'
+import { openLog } from '#libraries/embedded-log'
 import { temporaryFolder } from '../../harness/processes.ts'
 import { dumpLogDir } from '../tools/dump-log.ts'
 

@@ -1,9 +1,9 @@
 /** Apache Kafka starts on a directory that `highwater backup restore` has made. */
 import { join } from 'node:path'
 
-import { askCoordinator, committedOffsets } from '../../../src/client/admin/index.ts'
-import { commitOffsets, outsider } from '../../../src/client/offsets/index.ts'
-import { checkError } from '../../../src/client/index.ts'
+import { checkError } from '#client'
+import { askCoordinator, committedOffsets } from '#client/admin'
+import { commitOffsets, outsider } from '#client/offsets'
 import { expectEqual } from '../../clients/records.ts'
 import { ApacheNode } from '../../harness/apache.ts'
 import { FolderArchive } from '../../harness/archive.ts'

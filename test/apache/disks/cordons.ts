@@ -1,10 +1,10 @@
 /** Cordons (KIP-1066), set and seen with Apache Kafka's tools, and across the two programs. */
-import { describeLogDirs } from '../../../src/client/admin/index.ts'
+import { describeLogDirs } from '#client/admin'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
-import { runOk } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { runOk } from '../../harness/processes.ts'
 import { describePartitions } from '../cluster/admin.ts'
 import type { Tools } from '../tools/tools.ts'
 import { placesOf, type DiskCluster, type DiskNode } from './nodes.ts'

@@ -1,7 +1,7 @@
 /** kafka-transactions on a running and a hanging transaction. */
-import { findHanging } from '../../../src/client/transactions/index.ts'
-import { TestClient } from '../../harness/client.ts'
+import { findHanging } from '#client/transactions'
 import { expect, expectEqual, expectRefusal } from '../../clients/records.ts'
+import { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { ManualProducer } from '../../harness/transactions.ts'
 import { columns, lines, type Tools } from '../tools/tools.ts'

@@ -1,19 +1,22 @@
 /** Our assignors and our hash beside Apache Kafka's, on random cases. */
 import { test } from 'vitest'
 
-import { Prng } from '../../../src/base/index.ts'
-import { isSame } from '../../../src/coordinators/groups/assignment/assignment.ts'
+import { Prng } from '#foundation/base'
+import { applyRecords, emptyImage } from '#kafka/metadata'
+import { isSame } from '../../../src/broker/coordinators/groups/assignment/assignment.ts'
 import type {
   Assignment,
   Assignor,
-} from '../../../src/coordinators/groups/assignment/assignment.ts'
-import { RandomGroup, sum } from '../../../src/coordinators/groups/assignment/cases.fixture.ts'
-import { randomLog } from '../../../src/coordinators/groups/assignment/clusters.fixture.ts'
-import { groupHash } from '../../../src/coordinators/groups/assignment/hash.ts'
-import { assignRange } from '../../../src/coordinators/groups/assignment/range.ts'
-import { assignSimple } from '../../../src/coordinators/groups/assignment/simple.ts'
-import { assignUniform } from '../../../src/coordinators/groups/assignment/uniform.ts'
-import { applyRecords, emptyImage } from '../../../src/metadata/index.ts'
+} from '../../../src/broker/coordinators/groups/assignment/assignment.ts'
+import {
+  RandomGroup,
+  sum,
+} from '../../../src/broker/coordinators/groups/assignment/cases.fixture.ts'
+import { randomLog } from '../../../src/broker/coordinators/groups/assignment/clusters.fixture.ts'
+import { groupHash } from '../../../src/broker/coordinators/groups/assignment/hash.ts'
+import { assignRange } from '../../../src/broker/coordinators/groups/assignment/range.ts'
+import { assignSimple } from '../../../src/broker/coordinators/groups/assignment/simple.ts'
+import { assignUniform } from '../../../src/broker/coordinators/groups/assignment/uniform.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { testsApache } from '../../harness/broker.ts'
 import { firstSeed, seeds } from '../../harness/depth.ts'

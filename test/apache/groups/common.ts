@@ -1,8 +1,8 @@
 /** What the checks of consumer groups, share groups and streams groups have in common. */
-import { checkError } from '../../../src/client/index.ts'
-import type { DraftRecord } from '../../../src/coordinator-records/index.ts'
-import { FetchRequest, FetchResponse } from '../../../src/protocol/index.ts'
-import { offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import type { DraftRecord } from '#kafka/coordinator-records'
+import { FetchRequest, FetchResponse } from '#kafka/protocol'
+import { offsetEndOf, readRecords, wholeBatches } from '#kafka/records'
+import { checkError } from '#client'
 import type { Settings } from '../../harness/broker.ts'
 import type { TestClient } from '../../harness/client.ts'
 import type { Tools } from '../tools/tools.ts'

@@ -6,17 +6,17 @@
  * @module-tag long
  */
 import { test } from 'vitest'
-import { present, ZERO_UUID } from '../../../src/base/index.ts'
+import { present, ZERO_UUID } from '#foundation/base'
 import {
   groupMetadataRecord,
   groupTombstone,
   offsetCommitRecord,
   offsetTombstone,
   readKey,
-} from '../../../src/coordinator-records/index.ts'
-import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
-import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
-import { errorCodes } from '../../../src/protocol/index.ts'
+} from '#kafka/coordinator-records'
+import { OFFSETS_TOPIC } from '#kafka/metadata'
+import { errorCodes } from '#kafka/protocol'
+import { coordinatorPartition } from '#broker/coordinators/runtime'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { testsApache, type Broker } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'

@@ -1,8 +1,8 @@
 /** A share group that does the same piece of work on each broker that opens its directory. */
 import { randomUUID } from 'node:crypto'
 
-import { checkError } from '../../../src/client/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
+import * as kafka from '#kafka/protocol'
+import { checkError } from '#client'
 import { expectEqual } from '../../clients/records.ts'
 import type { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/eventually.ts'

@@ -3,14 +3,14 @@
  * here stays in the group's records without a process that must be kept alive.
  */
 import { randomUUID } from 'node:crypto'
-import type { DraftRecord } from '../../../src/coordinator-records/index.ts'
-import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
-import { nodeIo } from '../../../src/io/index.ts'
-import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import { NodeConnection } from '../../../src/rpc/index.ts'
-import type { Message } from '../../../src/wire/index.ts'
+import { nodeIo } from '#foundation/io'
+import type { Message } from '#kafka/codec'
+import type { DraftRecord } from '#kafka/coordinator-records'
+import { OFFSETS_TOPIC } from '#kafka/metadata'
+import * as kafka from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { NodeConnection } from '#kafka/rpc'
+import { coordinatorPartition } from '#broker/coordinators/runtime'
 import { eventually } from '../../harness/eventually.ts'
 
 export type Protocol = 'consumer' | 'share' | 'streams'

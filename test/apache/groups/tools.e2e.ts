@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { test } from 'vitest'
 
-import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../../src/metadata/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '#kafka/metadata'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { ApacheNode, newClusterId, newestVersion } from '../../harness/apache.ts'
 import { testsApache, type Broker } from '../../harness/broker.ts'

@@ -6,8 +6,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 
-import { LogError, openStore } from '../../../src/replicated/package/index.ts'
-import type { Outbox, Store } from '../../../src/replicated/package/index.ts'
+import { LogError, openStore } from '#libraries/replicated-log/package'
+import type { Outbox, Store } from '#libraries/replicated-log/package'
 import { testsApache } from '../../harness/broker.ts'
 import { highwater } from '../../harness/cli.ts'
 import { eventually } from '../../harness/eventually.ts'

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest'
 
-import { createTopic } from '../../../src/client/admin/index.ts'
+import { createTopic } from '#client/admin'
 import { testsApache } from '../../harness/broker.ts'
 import { highwater } from '../../harness/cli.ts'
 import { connectTo } from '../../harness/client.ts'

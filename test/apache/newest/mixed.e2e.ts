@@ -7,22 +7,22 @@
 import { join } from 'node:path'
 import { test } from 'vitest'
 
-import { nodeIo } from '../../../src/io/index.ts'
+import { nodeIo } from '#foundation/io'
 import {
   DescribeClusterRequest,
   DescribeClusterResponse,
   errorName,
   MetadataRequest,
   MetadataResponse,
-} from '../../../src/protocol/index.ts'
-import { NodeConnection } from '../../../src/rpc/index.ts'
+} from '#kafka/protocol'
+import { NodeConnection } from '#kafka/rpc'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { ApacheNode, newClusterId, newestVersion } from '../../harness/apache.ts'
 import { testsApache, type Settings } from '../../harness/broker.ts'
 import { MAIN } from '../../harness/command.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, run, temporaryFolder } from '../../harness/processes.ts'
-import { eventually } from '../../harness/eventually.ts'
 import { step } from '../step.ts'
 import { Tools } from '../tools/tools.ts'
 import { tieringSettings } from './tiering.ts'

@@ -7,12 +7,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { layouts as consumerLayouts } from '../../../src/coordinator-records/consumer-groups/index.ts'
-import { OWN_TAG } from '../../../src/coordinator-records/index.ts'
-import { layouts as shareLayouts } from '../../../src/coordinator-records/share-groups/index.ts'
-import { layouts as streamsLayouts } from '../../../src/coordinator-records/streams-groups/index.ts'
-import { apis } from '../../../src/protocol/index.ts'
-import type { Field, Message, Shape, Type } from '../../../src/wire/index.ts'
+import type { Field, Message, Shape, Type } from '#kafka/codec'
+import { OWN_TAG } from '#kafka/coordinator-records'
+import { layouts as consumerLayouts } from '#kafka/coordinator-records/consumer-groups'
+import { layouts as shareLayouts } from '#kafka/coordinator-records/share-groups'
+import { layouts as streamsLayouts } from '#kafka/coordinator-records/streams-groups'
+import { apis } from '#kafka/protocol'
 import { common, factLine, kafkaFacts, parseRange, readKafkaSchemas } from './kafka-schemas.ts'
 import type { FieldFacts, KafkaSchema, KafkaSchemas, Range } from './kafka-schemas.ts'
 
@@ -223,7 +223,7 @@ export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>
   for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
     if (!file.endsWith('.ts') || file.endsWith('.test.ts')) continue
     // Highwater's own APIs have no counterpart.
-    if (file.startsWith(join('protocol', 'extensions'))) continue
+    if (file.startsWith(join('kafka', 'protocol', 'extensions'))) continue
     const path = join(root, file)
     if (!/= message\(/.test(readFileSync(path, 'utf8'))) continue
     const module = (await import(pathToFileURL(path).href)) as Record<string, unknown>

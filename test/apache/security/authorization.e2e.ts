@@ -1,14 +1,14 @@
 /** Apache Kafka as the judge of the authorizer, and of the permissions that each API needs. */
 import { test } from 'vitest'
 
-import { nodeIo } from '../../../src/io/index.ts'
+import { nodeIo } from '#foundation/io'
 import { expectEqual } from '../../clients/records.ts'
 import { ApacheNode } from '../../harness/apache.ts'
-import { freePorts } from '../../harness/processes.ts'
 import { SecuredWorld } from '../../harness/permissions/secured-world.ts'
 import { runTrial, trialUsers } from '../../harness/permissions/trial.ts'
 import type { TrialResult } from '../../harness/permissions/trial.ts'
 import { securedSettings } from '../../harness/permissions/users.ts'
+import { freePorts } from '../../harness/processes.ts'
 import { compareAuthorizers } from './authorizer-twin.ts'
 
 test('StandardAuthorizer decides random cases as we do', async ({ annotate }) => {

@@ -2,16 +2,16 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { Prng } from '../../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import {
   ANY,
   authorize,
   candidateAcls,
   matchesFilter,
   mayWriteSomeTopic,
-} from '../../../src/security/acls/index.ts'
-import type { Acl, Policy } from '../../../src/security/acls/index.ts'
-import { randomAcls, randomQuestion } from '../../../src/security/acls/random-acls.fixture.ts'
+} from '#kafka/security/acls'
+import type { Acl, Policy } from '#kafka/security/acls'
+import { randomAcls, randomQuestion } from '../../../src/kafka/security/acls/random-acls.fixture.ts'
 import { expectEqual } from '../../clients/records.ts'
 import { javaToolOk } from '../../harness/apache.ts'
 import { byDepth, firstSeed } from '../../harness/depth.ts'

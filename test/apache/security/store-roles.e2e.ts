@@ -5,8 +5,8 @@
  */
 import { expect, test } from 'vitest'
 
-import { openStore } from '../../../src/replicated/package/index.ts'
-import type { Outbox } from '../../../src/replicated/package/index.ts'
+import { openStore } from '#libraries/replicated-log/package'
+import type { Outbox } from '#libraries/replicated-log/package'
 import { ApacheNode } from '../../harness/apache.ts'
 import { highwater } from '../../harness/cli.ts'
 import { freePorts } from '../../harness/processes.ts'

@@ -1,18 +1,15 @@
 /** One group under test: its members come and go on order, and its history is judged all along. */
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse } from '#kafka/protocol'
+import { checkError } from '#client'
 import {
   alterConfigs,
   askCoordinator,
   committedOffsets,
   listGroups,
   type GroupSummary,
-} from '../../../src/client/admin/index.ts'
-import { checkError } from '../../../src/client/index.ts'
-import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
-} from '../../../src/protocol/index.ts'
+} from '#client/admin'
 import type { Settings } from '../../harness/broker.ts'
 import type { TestClient } from '../../harness/client.ts'
 import { isLong } from '../../harness/depth.ts'

@@ -1,5 +1,5 @@
 /** A topic, and the records that were acknowledged in it, named as the member programs name them. */
-import { Producer } from '../../../src/client/producer/index.ts'
+import { Producer } from '#client/producer'
 import type { TestClient } from '../../harness/client.ts'
 import { byDepth } from '../../harness/depth.ts'
 

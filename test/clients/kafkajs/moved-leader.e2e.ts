@@ -6,7 +6,7 @@ import { Producer, stringSerializers } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 
-import type { TestCluster } from '../../../src/testing/index.ts'
+import type { TestCluster } from '#app/testing'
 import { eventually } from '../../harness/eventually.ts'
 import { startTestCluster, WAIT_MS } from '../../harness/test-cluster.ts'
 

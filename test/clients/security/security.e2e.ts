@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/index.ts'
+import { ApiVersionsRequest, ApiVersionsResponse } from '#kafka/protocol'
 import { isLong } from '../../harness/depth.ts'
 import { required } from '../../harness/install.ts'
 import { longTimeouts } from '../../harness/long-timeouts.ts'

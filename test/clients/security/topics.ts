@@ -1,4 +1,3 @@
-import { createTopics } from '../../../src/client/admin/index.ts'
 import {
   CreateAclsRequest,
   CreateAclsResponse,
@@ -6,14 +5,10 @@ import {
   FindCoordinatorResponse,
   MetadataRequest,
   MetadataResponse,
-} from '../../../src/protocol/index.ts'
-import type { NodeConnection } from '../../../src/rpc/index.ts'
-import {
-  operations,
-  patternTypes,
-  permissionTypes,
-  resourceTypes,
-} from '../../../src/security/acls/index.ts'
+} from '#kafka/protocol'
+import type { NodeConnection } from '#kafka/rpc'
+import { operations, patternTypes, permissionTypes, resourceTypes } from '#kafka/security/acls'
+import { createTopics } from '#client/admin'
 import { eventually } from '../../harness/eventually.ts'
 import { expect } from '../records.ts'
 import { PARTITIONS } from './client.ts'

@@ -1,8 +1,8 @@
 /** Leads the processor of any client library through commit, abort, fencing and time-out. */
 import { test } from 'vitest'
 
-import { committedOffsets } from '../../../src/client/admin/index.ts'
-import { listStartAndEndOffsets } from '../../../src/client/offsets/index.ts'
+import { committedOffsets } from '#client/admin'
+import { listStartAndEndOffsets } from '#client/offsets'
 import { TestClient } from '../../harness/client.ts'
 import { completion, ManualProducer } from '../../harness/transactions.ts'
 import { nameMaker } from '../context.ts'

@@ -4,7 +4,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { join } from 'node:path'
 
-import { alterConfigs, describeConfigs } from '../../../src/client/admin/index.ts'
+import { alterConfigs, describeConfigs } from '#client/admin'
 import type { TestClient } from '../../harness/client.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
 import { issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 
-import { describeQuorum } from '../../../src/client/admin/index.ts'
+import { describeQuorum } from '#client/admin'
 import { TOPICS, VOTERS } from './changes.ts'
 import { CORE } from './control-plane.ts'
 import { Load } from './load.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { errorName } from '../../../src/protocol/index.ts'
+import { errorName } from '#kafka/protocol'
 import type { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/eventually.ts'
 

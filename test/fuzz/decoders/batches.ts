@@ -14,13 +14,8 @@ import {
   RecordsError,
   verifyBatch,
   wholeBatches,
-} from '../../../src/records/index.ts'
-import type {
-  BatchHeader,
-  Codec,
-  BatchValidationConfig,
-  RecordView,
-} from '../../../src/records/index.ts'
+} from '#kafka/records'
+import type { BatchHeader, Codec, BatchValidationConfig, RecordView } from '#kafka/records'
 import { codecs, seal, soundBatch } from '../batches.ts'
 import { must, REFUSED, refusing, same } from './target.ts'
 import type { Fate, Target } from './target.ts'

@@ -1,20 +1,20 @@
 /** The small files of log dirs and partitions: checkpoints, snapshots, identities, names. */
-import { crc32c, partitionName, randomUuid, uuidFromBytes } from '../../../src/base/index.ts'
-import type { Prng } from '../../../src/base/index.ts'
-import { SnapshotStore } from '../../../src/embedded/snapshot-store.ts'
+import { crc32c, partitionName, randomUuid, uuidFromBytes } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { encodeMetaProperties, LogError } from '#storage/log'
+import { SnapshotStore } from '../../../src/libraries/embedded-log/snapshot-store.ts'
 import {
   decodeEpochCheckpoint,
   decodeOffsetCheckpoint,
   encodeCheckpoint,
   encodeEpochCheckpoint,
-} from '../../../src/log/dirs/checkpoint-text.ts'
-import { readCleanShutdown } from '../../../src/log/dirs/markers.ts'
-import { readMetaProperties } from '../../../src/log/dirs/meta-properties.ts'
+} from '../../../src/storage/log/dirs/checkpoint-text.ts'
+import { readCleanShutdown } from '../../../src/storage/log/dirs/markers.ts'
+import { readMetaProperties } from '../../../src/storage/log/dirs/meta-properties.ts'
 import {
   readPartitionMetadata,
   encodePartitionMetadata,
-} from '../../../src/log/dirs/partition-metadata.ts'
-import { encodeMetaProperties, LogError } from '../../../src/log/index.ts'
+} from '../../../src/storage/log/dirs/partition-metadata.ts'
 import {
   CLEAN_SHUTDOWN_FILE,
   META_PROPERTIES,
@@ -22,9 +22,12 @@ import {
   offsetOfFileName,
   PARTITION_METADATA,
   parsePartitionDirName,
-} from '../../../src/log/names.ts'
-import { newProducerEntry } from '../../../src/log/producers/producer-entry.ts'
-import { decodeSnapshot, encodeSnapshot } from '../../../src/log/producers/producer-snapshot.ts'
+} from '../../../src/storage/log/names.ts'
+import { newProducerEntry } from '../../../src/storage/log/producers/producer-entry.ts'
+import {
+  decodeSnapshot,
+  encodeSnapshot,
+} from '../../../src/storage/log/producers/producer-snapshot.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { must, REFUSED, refusing, roundTrip, same } from './target.ts'
 import type { Target } from './target.ts'

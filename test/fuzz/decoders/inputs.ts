@@ -1,5 +1,5 @@
 /** From seeds to hostile inputs. Input `index` of a run follows from the seed alone, so that a run can be taken up anywhere. */
-import { Prng } from '../../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import { changeBytes } from '../change.ts'
 import { readCorpus } from './corpus.ts'
 import type { Target } from './target.ts'

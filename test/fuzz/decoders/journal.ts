@@ -1,9 +1,11 @@
 /** The commit journal of a log dir: what its frames say, and what a start after a crash does with them. */
-import { crc32c, uuidFromBytes, uuidToBytes } from '../../../src/base/index.ts'
-import type { Prng } from '../../../src/base/index.ts'
-import { MetricRegistry } from '../../../src/io/index.ts'
-import type { Telemetry } from '../../../src/io/index.ts'
-import { LogError, readJournal } from '../../../src/log/index.ts'
+import { crc32c, uuidFromBytes, uuidToBytes } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { MetricRegistry } from '#foundation/io'
+import type { Telemetry } from '#foundation/io'
+import { buildBatch } from '#kafka/records'
+import { LogError, readJournal } from '#storage/log'
+import { encodePartitionMetadata } from '../../../src/storage/log/dirs/partition-metadata.ts'
 import {
   encodeFrame,
   encodeHeader,
@@ -11,19 +13,17 @@ import {
   frameBytes,
   PAGE_BYTES,
   filePositionOf,
-} from '../../../src/log/journal/format.ts'
+} from '../../../src/storage/log/journal/format.ts'
 import type {
   Frame,
   JournalHeader,
   InvalidationEntry,
   PendingDataEntry,
   DataEntry,
-} from '../../../src/log/journal/format.ts'
-import { replayJournal } from '../../../src/log/journal/replay.ts'
-import { JournalRing } from '../../../src/log/journal/ring.ts'
-import { JOURNAL_FILE, LOG_SUFFIX, offsetFileName } from '../../../src/log/names.ts'
-import { encodePartitionMetadata } from '../../../src/log/dirs/partition-metadata.ts'
-import { buildBatch } from '../../../src/records/index.ts'
+} from '../../../src/storage/log/journal/format.ts'
+import { replayJournal } from '../../../src/storage/log/journal/replay.ts'
+import { JournalRing } from '../../../src/storage/log/journal/ring.ts'
+import { JOURNAL_FILE, LOG_SUFFIX, offsetFileName } from '../../../src/storage/log/names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { must, same } from './target.ts'
 import type { Target } from './target.ts'

@@ -1,6 +1,6 @@
 /** A disk in memory, for the readers of files. */
-import { DiskError } from '../../../src/io/index.ts'
-import type { Disk, DiskFile, OpenMode } from '../../../src/io/index.ts'
+import { DiskError } from '#foundation/io'
+import type { Disk, DiskFile, OpenMode } from '#foundation/io'
 
 export class MemoryDisk implements Disk {
   readonly files: Map<string, Buffer>

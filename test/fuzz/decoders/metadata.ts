@@ -1,5 +1,7 @@
 /** The metadata log: its records, what they are folded into, snapshots, and what a voter remembers. */
-import { Prng, randomUuid } from '../../../src/base/index.ts'
+import { Prng, randomUuid } from '#foundation/base'
+import type { Message } from '#kafka/codec'
+import { Reader, WireError } from '#kafka/codec'
 import {
   applyRecords,
   decodeRecord,
@@ -9,23 +11,27 @@ import {
   MetadataError,
   metadataRecord,
   recordSchemas,
-} from '../../../src/metadata/index.ts'
-import type { MetadataRecord, MetadataRecordType } from '../../../src/metadata/index.ts'
-import { encodeRecordAs } from '../../../src/metadata/records/framing.ts'
-import { RecordSource } from '../../../src/metadata/image/record-source.fixture.ts'
+} from '#kafka/metadata'
+import type { MetadataRecord, MetadataRecordType } from '#kafka/metadata'
+import { RecordsError } from '#kafka/records'
+import { QuorumError } from '#broker/quorum'
+import {
+  decodeSnapshot,
+  encodeSnapshot,
+} from '../../../src/broker/quorum/snapshots/snapshot-file.ts'
 import {
   KRaftVersionRecord,
   LeaderChangeMessage,
   SnapshotFooterRecord,
   SnapshotHeaderRecord,
   VotersRecord,
-} from '../../../src/quorum/storage/control-records.ts'
-import { QuorumError } from '../../../src/quorum/index.ts'
-import { decodeQuorumState, encodeQuorumState } from '../../../src/quorum/storage/quorum-state.ts'
-import { decodeSnapshot, encodeSnapshot } from '../../../src/quorum/snapshots/snapshot-file.ts'
-import { RecordsError } from '../../../src/records/index.ts'
-import type { Message } from '../../../src/wire/index.ts'
-import { Reader, WireError } from '../../../src/wire/index.ts'
+} from '../../../src/broker/quorum/storage/control-records.ts'
+import {
+  decodeQuorumState,
+  encodeQuorumState,
+} from '../../../src/broker/quorum/storage/quorum-state.ts'
+import { RecordSource } from '../../../src/kafka/metadata/image/record-source.fixture.ts'
+import { encodeRecordAs } from '../../../src/kafka/metadata/records/framing.ts'
 import { soundBatch } from '../batches.ts'
 import { Drafts } from '../drafts.ts'
 import { sealBatches } from './batches.ts'

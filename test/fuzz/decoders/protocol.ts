@@ -1,6 +1,8 @@
 /** Everything that comes over a connection: the stream of frames, requests and responses of every API in every version, and what they carry opaque. */
-import { ZERO_UUID, uuidFromBytes } from '../../../src/base/index.ts'
-import type { Prng } from '../../../src/base/index.ts'
+import { ZERO_UUID, uuidFromBytes } from '#foundation/base'
+import type { Prng } from '#foundation/base'
+import { Reader, WireError } from '#kafka/codec'
+import type { Message } from '#kafka/codec'
 import {
   apis,
   ConsumerProtocolAssignment,
@@ -14,11 +16,9 @@ import {
   openResponse,
   readConsumerProtocol,
   writeConsumerProtocol,
-} from '../../../src/protocol/index.ts'
-import type { Api } from '../../../src/protocol/index.ts'
-import { FrameReader } from '../../../src/rpc/index.ts'
-import { Reader, WireError } from '../../../src/wire/index.ts'
-import type { Message } from '../../../src/wire/index.ts'
+} from '#kafka/protocol'
+import type { Api } from '#kafka/protocol'
+import { FrameReader } from '#kafka/rpc'
 import { soundBatch } from '../batches.ts'
 import { Drafts } from '../drafts.ts'
 import { must, REFUSED, refusing, roundTrip, same } from './target.ts'

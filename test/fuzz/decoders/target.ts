@@ -1,6 +1,6 @@
 /** What a fuzz target is: one decoder, with sound inputs to begin from. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Prng } from '../../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 
 /** What became of an input. Anything else that happens to one (an exception, a wrong answer) is thrown, and is a failure. */
 export type Fate = 'read' | 'refused'

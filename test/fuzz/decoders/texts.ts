@@ -1,23 +1,23 @@
 /** What people write: server.properties, lines of JSON, plans of reassignments. And the records that the group coordinator keeps. */
-import { ZERO_UUID } from '../../../src/base/index.ts'
-import { InputError } from '../../../src/base/text-files/index.ts'
-import { parsePlan, planAsJson } from '../../../src/cli/reassign/plan-file.ts'
-import { parseJson, recordFromJson } from '../../../src/cli/text/json-lines.ts'
+import { ZERO_UUID } from '#foundation/base'
+import { InputError } from '#foundation/base/text-files'
+import { WireError } from '#kafka/codec'
 import {
   groupMetadataRecord,
   offsetCommitRecord,
   readGroupMetadata,
   readKey,
   readOffsetCommit,
-} from '../../../src/coordinator-records/index.ts'
-import { readForeignKey } from '../../../src/coordinators/groups/foreign/records.ts'
-import { readNodeConfig } from '../../../src/node/config/node-config.ts'
+} from '#kafka/coordinator-records'
+import { parsePlan, planAsJson } from '../../../src/app/cli/reassign/plan-file.ts'
+import { parseJson, recordFromJson } from '../../../src/app/cli/text/json-lines.ts'
+import { readNodeConfig } from '../../../src/app/node/config/node-config.ts'
 import {
   ConfigError,
   fromFile,
   mergeProperties,
-} from '../../../src/node/config/server-properties.ts'
-import { WireError } from '../../../src/wire/index.ts'
+} from '../../../src/app/node/config/server-properties.ts'
+import { readForeignKey } from '../../../src/broker/coordinators/groups/foreign/records.ts'
 import { must, REFUSED, refusing, same } from './target.ts'
 import type { Target } from './target.ts'
 

@@ -1,14 +1,9 @@
 /** A crowd of clients that ask a node at once. It works on real and on simulated nodes. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Connection } from '../../../src/io/index.ts'
-import {
-  decodeResponse,
-  encodeRequest,
-  errorName,
-  openResponse,
-} from '../../../src/protocol/index.ts'
-import type { Api } from '../../../src/protocol/index.ts'
-import { handlers } from '../../../src/server/handlers/index.ts'
+import type { Connection } from '#foundation/io'
+import { decodeResponse, encodeRequest, errorName, openResponse } from '#kafka/protocol'
+import type { Api } from '#kafka/protocol'
+import { handlers } from '#broker/server/handlers'
 import { apiNamed, errorsIn, valuesIn } from '../permissions/requests.ts'
 import type { Fields } from '../permissions/requests.ts'
 import { draftOf, questionsOf } from './requests.ts'

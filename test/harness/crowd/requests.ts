@@ -2,10 +2,10 @@
  * For each API, the request with the largest answer that an ordinary client or tool gets. It is made
  * from the API's schema, so a new API has one without an entry here.
  */
-import { ZERO_UUID } from '../../../src/base/index.ts'
-import type { Api, ErrorName } from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import type { Shape, Type } from '../../../src/wire/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import type { Shape, Type } from '#kafka/codec'
+import type { Api, ErrorName } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
 import type { Topic } from '../client.ts'
 import { USUAL } from '../permissions/requests.ts'
 import type { Fields } from '../permissions/requests.ts'

@@ -1,17 +1,12 @@
 /** Builds a request of any API about the topic `topic`, the group `group` and the transaction `txn`. */
-import { present } from '../../../src/base/index.ts'
-import { apis } from '../../../src/protocol/index.ts'
-import type { Api } from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import type { NodeConnection } from '../../../src/rpc/index.ts'
-import {
-  operations,
-  patternTypes,
-  permissionTypes,
-  resourceTypes,
-} from '../../../src/security/acls/index.ts'
-import type { Operation, ResourceType } from '../../../src/security/acls/index.ts'
-import type { Shape, Type } from '../../../src/wire/index.ts'
+import { present } from '#foundation/base'
+import type { Shape, Type } from '#kafka/codec'
+import { apis } from '#kafka/protocol'
+import type { Api } from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import type { NodeConnection } from '#kafka/rpc'
+import { operations, patternTypes, permissionTypes, resourceTypes } from '#kafka/security/acls'
+import type { Operation, ResourceType } from '#kafka/security/acls'
 
 /** Values by field name, at any depth of the request. */
 export type Fields = Readonly<Record<string, unknown>>

@@ -1,9 +1,9 @@
 /** Whole nodes with an authorizer in the simulator. Node 1 is the controller; all are brokers. */
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../../src/node/test-world.fixture.ts'
-import type { NodeConnection } from '../../../src/rpc/index.ts'
+import type { NodeConnection } from '#kafka/rpc'
 import { singleNodeSettings } from '../broker.ts'
 import type { Settings } from '../broker.ts'
 import { sampleOf } from '../in-process-node.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../test-world.ts'
 import { runTrial, trialUsers } from './trial.ts'
 import type { TrialResult } from './trial.ts'
 import { logIn, securedSettings } from './users.ts'

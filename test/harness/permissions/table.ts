@@ -1,11 +1,11 @@
 /**
- * The permissions that each API needs, written down independently of src/server/handlers.
+ * The permissions that each API needs, written down independently of src/broker/server/handlers.
  * `npm test` holds Highwater to this table, and `npm run test:apache` holds Apache Kafka to it.
  */
+import { ZERO_UUID } from '#foundation/base'
+import { buildBatch } from '#kafka/records'
+import type { Operation, ResourceType } from '#kafka/security/acls'
 import { countingTopology } from '../streams.ts'
-import { ZERO_UUID } from '../../../src/base/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
-import type { Operation, ResourceType } from '../../../src/security/acls/index.ts'
 import type { Fields } from './requests.ts'
 
 export type Need = `${Operation} ${ResourceType}`

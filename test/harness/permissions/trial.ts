@@ -1,6 +1,6 @@
 /** Sends each case of the table to a running node, as users with and without the permissions. */
-import type { Io } from '../../../src/io/index.ts'
-import { NodeConnection } from '../../../src/rpc/index.ts'
+import type { Io } from '#foundation/io'
+import { NodeConnection } from '#kafka/rpc'
 import { apiNamed, ask, errorsIn, grant, valuesIn } from './requests.ts'
 import type { Fields } from './requests.ts'
 import { cases } from './table.ts'

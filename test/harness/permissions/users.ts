@@ -1,6 +1,6 @@
 /** A node with an authorizer, where users log in with PLAIN and the anonymous user is the admin. */
 import assert from 'node:assert/strict'
-import type { NodeConnection } from '../../../src/rpc/index.ts'
+import type { NodeConnection } from '#kafka/rpc'
 import type { Settings } from '../broker.ts'
 import { ask, errorsIn } from './requests.ts'
 

@@ -14,7 +14,7 @@ const OPTIONS = {
   setupFiles: join(import.meta.dirname, 'file-setup.ts'),
 }
 const START = `
-  import { startCluster } from ${JSON.stringify(join(projectRoot, 'src/testing/index.ts'))}
+  import { startCluster } from ${JSON.stringify(join(projectRoot, 'src/app/testing/index.ts'))}
   const kafka = await startCluster({ brokers: 1 })`
 const WARN = 'process.emitWarning(task.name + " warns"); await new Promise(setImmediate)'
 const FILES = {

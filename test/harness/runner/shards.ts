@@ -69,7 +69,7 @@ export function shardsOf(files: readonly string[]): Shard[] {
   })
 }
 
-/** Vitest takes a relative path as a part of a name, so `console/a` would also select `src/console/a`. */
+/** Vitest takes a relative path as a part of a name, so `sim/a` would also select `test/sim/a`. */
 export function filtersOf(root: string, { files, tests }: Shard): string[] {
   return [...files.map((file) => join(root, file)), ...(tests ? ['-t', tests.source] : [])]
 }

@@ -1,7 +1,7 @@
 /** A client that sends any frame in any order, on a real or a simulated network. */
-import type { Connection, Network } from '../../../src/io/index.ts'
-import * as m from '../../../src/protocol/index.ts'
-import type { Message } from '../../../src/wire/index.ts'
+import type { Connection, Network } from '#foundation/io'
+import type { Message } from '#kafka/codec'
+import * as m from '#kafka/protocol'
 
 /** An error code, or `closed` if the server closed the connection instead of answering. */
 export type Result = number | 'closed'

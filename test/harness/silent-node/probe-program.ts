@@ -4,7 +4,7 @@
  * the number and the result. A call that throws ends it.
  */
 import { createInterface } from 'node:readline'
-import { nodeIo } from '../../../src/io/index.ts'
+import { nodeIo } from '#foundation/io'
 import { Probe } from './probe.ts'
 import type { ProbeOptions } from './probe.ts'
 

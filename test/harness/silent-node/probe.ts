@@ -6,12 +6,12 @@
  * it asks anybody else. The probe asks every node for metadata several times a second, believes the
  * highest leader epoch, and gives up on a request after a second or as soon as another node leads.
  */
-import { createTopics } from '../../../src/client/admin/index.ts'
-import { NetworkError, sleep } from '../../../src/io/index.ts'
-import type { Io } from '../../../src/io/index.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../../src/records/index.ts'
-import { NodeConnection, RpcError } from '../../../src/rpc/index.ts'
+import { NetworkError, sleep } from '#foundation/io'
+import type { Io } from '#foundation/io'
+import * as kafka from '#kafka/protocol'
+import { buildBatch, readRecords, wholeBatches } from '#kafka/records'
+import { NodeConnection, RpcError } from '#kafka/rpc'
+import { createTopics } from '#client/admin'
 
 const REQUEST_MS = 1_000
 const ADMIN_MS = 10_000

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
-import { ApiVersionsRequest, encodeRequest } from '../../../src/protocol/index.ts'
+import { ApiVersionsRequest, encodeRequest } from '#kafka/protocol'
 import type { Identity } from './pki.ts'
 
 export const PING = Buffer.concat(

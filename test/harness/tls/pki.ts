@@ -3,8 +3,8 @@ import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:cr
 import { writeFileSync } from 'node:fs'
 import { isIPv4 } from 'node:net'
 import { join } from 'node:path'
-import { der, encodeName } from '../../../src/security/tls/names.fixture.ts'
-import type { Attribute } from '../../../src/security/tls/names.fixture.ts'
+import { der, encodeName } from '../../../src/kafka/security/tls/names.fixture.ts'
+import type { Attribute } from '../../../src/kafka/security/tls/names.fixture.ts'
 import type { Settings } from '../broker.ts'
 import { temporaryFolder } from '../processes.ts'
 

@@ -3,8 +3,8 @@ import { readdirSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 
-import { THREAD_ENTRIES } from '../../../src/base/package-files.ts'
-import { LAZY_PACKAGES } from '../../../src/base/packages.ts'
+import { THREAD_ENTRIES } from '../../../src/foundation/base/package-files.ts'
+import { LAZY_PACKAGES } from '../../../src/foundation/base/packages.ts'
 import type { Shop } from './shop.ts'
 
 /** The AWS SDK is not installed, and of the lock's package only the addon is loaded. */

@@ -2,7 +2,7 @@
  * Finds what a program written for one build would miss in another. Assignability would not do: it
  * lets an option vanish, and a method's parameter become narrower.
  */
-import { present } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
 import type { Call, Description, ObjectShape, Shape, TypeId } from './describe.ts'
 
 /** Whether the program gets a value, passes it, or only names its type. */

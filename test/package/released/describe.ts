@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { API, ObjectFlags, SignatureKind, SymbolFlags, TypeFlags } from 'typescript/sync'
 import type { Checker, Symbol as TypeSymbol, Type } from 'typescript/sync'
-import { present } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
 
 /** An index into {@link Description.shapes}. */
 export type TypeId = number

@@ -1,8 +1,8 @@
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { restoreLog, startBackup } from '../../../src/archive/embedded/index.ts'
-import { machineIo, openLog } from '../../../src/embedded/index.ts'
-import type { Disk, DiskFile, LogEvent } from '../../../src/embedded/index.ts'
+import { machineIo, openLog } from '#libraries/embedded-log'
+import type { Disk, DiskFile, LogEvent } from '#libraries/embedded-log'
+import { restoreLog, startBackup } from '#libraries/log-backup'
 import { temporaryFolder } from '../../harness/processes.ts'
 import { DISKS } from './own-disk.ts'
 

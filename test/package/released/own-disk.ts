@@ -1,6 +1,6 @@
 /** A program with a disk of its own, in each of the usual styles. */
-import { machineIo } from '../../../src/embedded/index.ts'
-import type { Disk, DiskFile } from '../../../src/embedded/index.ts'
+import { machineIo } from '#libraries/embedded-log'
+import type { Disk, DiskFile } from '#libraries/embedded-log'
 
 type Note = (call: string) => void
 

@@ -3,7 +3,7 @@ import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
-import type { Declaration } from '../../../src/queue/index.ts'
+import type { Declaration } from '#libraries/queue'
 import { singleNodeSettings } from '../../harness/broker.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { callHere } from '../../harness/cli.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync } from 'node:fs'
 
-import type { Prng } from '../../../src/base/index.ts'
+import type { Prng } from '#foundation/base'
 import { ALL } from '../deployment.ts'
 import { until } from './buyers.ts'
 import type { Buyers } from './buyers.ts'

@@ -1,7 +1,7 @@
 /** Leads a shop through events, and checks it after each. */
 import assert from 'node:assert/strict'
 
-import { Prng } from '../../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import { WARNING } from '../deployment.ts'
 import { Buyers } from './buyers.ts'
 import { EVENTS } from './events.ts'

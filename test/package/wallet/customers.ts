@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 
-import { Prng } from '../../../src/base/index.ts'
+import { Prng } from '#foundation/base'
 import { firstSeed } from '../../harness/depth.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { PATIENCE_MS } from '../deployment.ts'

@@ -1,6 +1,6 @@
 /** A registry of its own for each test, and schemas to send to it. */
 import { expect, onTestFinished } from 'vitest'
-import { present, ZERO_UUID } from '../../../src/base/index.ts'
+import { present, ZERO_UUID } from '#foundation/base'
 import { connectTo, endOf } from '../../harness/client.ts'
 import { startTestCluster } from '../../harness/test-cluster.ts'
 

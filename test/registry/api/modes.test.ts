@@ -1,7 +1,7 @@
 /** @module-tag ci */
 import { expect, test } from 'vitest'
-import { INT32_MAX } from '../../../src/base/index.ts'
-import { digestOf } from '../../../src/security/index.ts'
+import { INT32_MAX } from '#foundation/base'
+import { digestOf } from '#kafka/security'
 import { avro, parcel, startRegistry } from './api.fixture.ts'
 
 const REGISTER = 'POST /subjects/a/versions'

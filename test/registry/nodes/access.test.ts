@@ -1,12 +1,12 @@
 /** Who gets into the registry, and who may do what. `real-ports.test.ts` has TLS and tokens. */
 import { describe, expect, test } from 'vitest'
-import { ZERO_UUID } from '../../../src/base/index.ts'
-import type { Sender } from '../../../src/io/plain-http.fixture.ts'
-import type { Settings, SimulatedNode } from '../../../src/node/test-world.fixture.ts'
-import { errorName } from '../../../src/protocol/index.ts'
-import { AppendAtEndRequest, AppendAtEndResponse } from '../../../src/protocol/extensions/index.ts'
+import { ZERO_UUID } from '#foundation/base'
+import { errorName } from '#kafka/protocol'
+import { AppendAtEndRequest, AppendAtEndResponse } from '#kafka/protocol/extensions'
+import type { Sender } from '../../../src/foundation/io/plain-http.fixture.ts'
 import { ask as askBroker, errorsIn, grant } from '../../harness/permissions/requests.ts'
 import { SecuredWorld } from '../../harness/permissions/secured-world.ts'
+import type { Settings, SimulatedNode } from '../../harness/test-world.ts'
 import { ask, named, REGISTRY, RegistryWorld, send } from './nodes.fixture.ts'
 
 const ci = { tags: 'ci' }

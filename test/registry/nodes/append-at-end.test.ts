@@ -1,11 +1,11 @@
 /** AppendAtEnd by itself, on a topic that no registry uses. */
 import { expect, test } from 'vitest'
-import { present, ZERO_UUID } from '../../../src/base/index.ts'
-import { createTopic } from '../../../src/client/admin/index.ts'
-import { AppendAtEndClient } from '../../../src/partition-leader/index.ts'
-import { errorName } from '../../../src/protocol/index.ts'
-import { AppendAtEndRequest, AppendAtEndResponse } from '../../../src/protocol/extensions/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import { present, ZERO_UUID } from '#foundation/base'
+import { errorName } from '#kafka/protocol'
+import { AppendAtEndRequest, AppendAtEndResponse } from '#kafka/protocol/extensions'
+import { buildBatch, readRecords, wholeBatches } from '#kafka/records'
+import { AppendAtEndClient } from '#broker/partition-leader'
+import { createTopic } from '#client/admin'
 import { RegistryWorld } from './nodes.fixture.ts'
 
 const ci = { tags: 'ci' }

@@ -1,9 +1,9 @@
 /** What an id promises on several nodes, and across restarts. `sim/registry` adds random faults. */
 import { expect, test, vi } from 'vitest'
-import { present } from '../../../src/base/index.ts'
-import { createTopic, deleteTopics } from '../../../src/client/admin/index.ts'
-import { samplesOf } from '../../../src/io/index.ts'
-import { SCHEMAS_TOPIC } from '../../../src/metadata/index.ts'
+import { present } from '#foundation/base'
+import { samplesOf } from '#foundation/io'
+import { SCHEMAS_TOPIC } from '#kafka/metadata'
+import { createTopic, deleteTopics } from '#client/admin'
 import {
   ask,
   COMPACTING,

@@ -1,19 +1,19 @@
 /** Simulated nodes with a registry. Call all of this within `world.run`. */
 import { expect } from 'vitest'
-import { present } from '../../../src/base/index.ts'
-import { ClusterClient } from '../../../src/client/index.ts'
-import { plainRequest } from '../../../src/io/plain-http.fixture.ts'
-import type { Sender } from '../../../src/io/plain-http.fixture.ts'
-import { SCHEMAS_TOPIC } from '../../../src/metadata/index.ts'
-import { CLUSTER_ID, sourceOf, TestWorld } from '../../../src/node/test-world.fixture.ts'
-import type { Settings, SimulatedNode } from '../../../src/node/test-world.fixture.ts'
-import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch, offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import { present } from '#foundation/base'
+import { SCHEMAS_TOPIC } from '#kafka/metadata'
+import * as kafka from '#kafka/protocol'
+import { buildBatch, offsetEndOf, readRecords, wholeBatches } from '#kafka/records'
+import { ClusterClient } from '#client'
+import { plainRequest } from '../../../src/foundation/io/plain-http.fixture.ts'
+import type { Sender } from '../../../src/foundation/io/plain-http.fixture.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../../harness/test-world.ts'
+import type { Settings, SimulatedNode } from '../../harness/test-world.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../../src/formats/avro/index.ts')
-await import('../../../src/registry/index.ts')
-await import('../../../src/registry/inspection/inspector.ts')
+await import('#kafka/schemas/avro')
+await import('#broker/registry')
+await import('../../../src/broker/registry/inspection/inspector.ts')
 
 export const REGISTRY = { 'schema.registry.listener': '127.0.0.1:8081' }
 export const SMALL_DISK = { 'log.flush.journal.bytes': '0', 'log.dir.reserve.bytes': '0' }

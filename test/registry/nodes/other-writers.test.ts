@@ -1,8 +1,8 @@
 /** `_schemas` with records that this registry has not written. */
 import { expect, test } from 'vitest'
-import { createTopic } from '../../../src/client/admin/index.ts'
-import { SCHEMAS_TOPIC } from '../../../src/metadata/index.ts'
-import type { SimulatedNode } from '../../../src/node/test-world.fixture.ts'
+import { SCHEMAS_TOPIC } from '#kafka/metadata'
+import { createTopic } from '#client/admin'
+import type { SimulatedNode } from '../../harness/test-world.ts'
 import {
   ask,
   COMPACTING,

@@ -4,15 +4,15 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { ArchiveReader } from '../../../src/archive/index.ts'
-import { restoreNode } from '../../../src/backup/restore/index.ts'
-import { restoreTopic } from '../../../src/backup/topic/index.ts'
-import { createTopic, deleteTopics } from '../../../src/client/admin/index.ts'
-import { SCHEMAS_TOPIC } from '../../../src/metadata/index.ts'
-import { readRestoreNode } from '../../../src/node/index.ts'
-import { sourceOf } from '../../../src/node/test-world.fixture.ts'
-import type { SimulatedNode } from '../../../src/node/test-world.fixture.ts'
-import { SimStore } from '../../../src/world/index.ts'
+import { SimStore } from '#foundation/simulated'
+import { SCHEMAS_TOPIC } from '#kafka/metadata'
+import { ArchiveReader } from '#storage/archive'
+import { createTopic, deleteTopics } from '#client/admin'
+import { restoreNode } from '#operations/backup/restore'
+import { restoreTopic } from '#operations/backup/topic'
+import { readRestoreNode } from '#app/node'
+import { sourceOf } from '../../harness/test-world.ts'
+import type { SimulatedNode } from '../../harness/test-world.ts'
 import {
   ask,
   named,
@@ -25,8 +25,8 @@ import {
 } from './nodes.fixture.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../../src/backup/service/archiving.ts')
-await import('../../../src/backup/service/index.ts')
+await import('../../../src/operations/backup/service/archiving.ts')
+await import('#operations/backup/service')
 
 const HOUR_MS = 3_600_000
 /** The simulated world begins before this registry existed. */

@@ -3,12 +3,8 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 
-import {
-  committedOffsets,
-  describeTopicConfigs,
-  listGroups,
-} from '../../../src/client/admin/index.ts'
-import { describeTransaction } from '../../../src/client/transactions/index.ts'
+import { committedOffsets, describeTopicConfigs, listGroups } from '#client/admin'
+import { describeTransaction } from '#client/transactions'
 import { callHere } from '../../harness/cli.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { ManualProducer } from '../../harness/transactions.ts'

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict'
 
-import { present } from '../../../src/base/index.ts'
-import type { Queue } from '../../../src/queue/package/index.ts'
+import { present } from '#foundation/base'
+import type { Queue } from '#libraries/queue/package'
 import { eventually } from '../../harness/eventually.ts'
 import { withNode } from '../node.ts'
 import { listOf, load } from '../release.ts'

@@ -5,8 +5,8 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import type { MachineStop } from '../../../src/base/index.ts'
-import type { LogEvent, StateMachine } from '../../../src/embedded/index.ts'
+import type { MachineStop } from '#foundation/base'
+import type { LogEvent, StateMachine } from '#libraries/embedded-log'
 import { withNode } from '../node.ts'
 import { listOf, load, refusalOf } from '../release.ts'
 import type { Scene, Story } from '../release.ts'

@@ -4,9 +4,9 @@
  */
 import { join } from 'node:path'
 
-import type { LogEvent } from '../../../src/embedded/index.ts'
-import type { StoreSummary } from '../../../src/store/description/index.ts'
-import type { AnyStore, Outbox, OutboxOptions, StoreSettings } from '../../../src/store/index.ts'
+import type { LogEvent } from '#libraries/embedded-log'
+import type { AnyStore, Outbox, OutboxOptions, StoreSettings } from '#libraries/store'
+import type { StoreSummary } from '#libraries/store/description'
 import { eventually } from '../../harness/eventually.ts'
 import { withNode } from '../node.ts'
 import { emit, load } from '../release.ts'

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 
-import type { AnyStore, Outbox, StoreSettings } from '../../../src/store/index.ts'
+import type { AnyStore, Outbox, StoreSettings } from '#libraries/store'
 import { eventually } from '../../harness/eventually.ts'
 import { withNode } from '../node.ts'
 import type { SampleNode } from '../node.ts'

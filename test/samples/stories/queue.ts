@@ -1,8 +1,8 @@
 /** Two queues with jobs in every state. The shared state of one is replayed, and the other has a snapshot. */
 import { inspect } from 'node:util'
 
-import { present } from '../../../src/base/index.ts'
-import type { Queue, QueueError, WorkOptions } from '../../../src/queue/package/index.ts'
+import { present } from '#foundation/base'
+import type { Queue, QueueError, WorkOptions } from '#libraries/queue/package'
 import { eventually } from '../../harness/eventually.ts'
 import { withNode } from '../node.ts'
 import { listOf, load } from '../release.ts'

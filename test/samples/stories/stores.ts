@@ -1,7 +1,7 @@
 /** Stores: rows and answers in a snapshot and after it, erased answers, and events that wait. */
 import { join } from 'node:path'
 
-import type { AnyStore, StoreSettings, TransactionError } from '../../../src/store/index.ts'
+import type { AnyStore, StoreSettings, TransactionError } from '#libraries/store'
 import { withNode } from '../node.ts'
 import { emit, load } from '../release.ts'
 import type { Scene, Story } from '../release.ts'

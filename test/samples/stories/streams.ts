@@ -1,7 +1,7 @@
 /** Streams groups: one is stable, one is in the middle of a rebalance, and one has lost its member. */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { committedOffsets, describeGroup } from '../../../src/client/admin/index.ts'
+import { committedOffsets, describeGroup } from '#client/admin'
 import { eventually } from '../../harness/eventually.ts'
 import {
   countingTopology,

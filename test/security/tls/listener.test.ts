@@ -2,11 +2,14 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createTopic } from '../../../src/client/admin/index.ts'
-import { nodeClock, nodeDisk, nodeIo, tlsOf } from '../../../src/io/index.ts'
-import type { Clock } from '../../../src/io/index.ts'
-import { readClientTls, readServerTls, StoreReader } from '../../../src/security/tls/index.ts'
+import { nodeClock, nodeDisk, nodeIo, tlsOf } from '#foundation/io'
+import type { Clock } from '#foundation/io'
+import { readClientTls, readServerTls, StoreReader } from '#kafka/security/tls'
+import { createTopic } from '#client/admin'
 import type { InProcessNode } from '../../harness/in-process-node.ts'
+import { alertOn, breakOffEverywhere, clientHello, isAnswered } from '../../harness/tls/ping.ts'
+import { EXPIRED, issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
+import type { Identity } from '../../harness/tls/pki.ts'
 import {
   admits,
   app,
@@ -20,9 +23,6 @@ import {
   startSsl,
   stranger,
 } from './nodes.fixture.ts'
-import { alertOn, breakOffEverywhere, clientHello, isAnswered } from '../../harness/tls/ping.ts'
-import { EXPIRED, issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
-import type { Identity } from '../../harness/tls/pki.ts'
 
 const counted = (node: InProcessNode, result: string) =>
   node.metric('highwater_tls_handshakes_total', { result })

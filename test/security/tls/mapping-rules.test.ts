@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { BrokerSettings } from '../../../src/metadata/index.ts'
-import { fromFile } from '../../../src/node/index.ts'
-import { listenerRisks } from '../../../src/security/risks/index.ts'
-import { readPrincipalRules } from '../../../src/security/tls/index.ts'
+import { BrokerSettings } from '#kafka/metadata'
+import { listenerRisks } from '#kafka/security/risks'
+import { readPrincipalRules } from '#kafka/security/tls'
+import { fromFile } from '#app/node'
 
 const KEY = 'ssl.principal.mapping.rules'
 const LISTENER = { name: 'SSL', host: '127.0.0.1', port: 9093, securityProtocol: 'SSL' } as const

@@ -2,7 +2,6 @@
 import { X509Certificate } from 'node:crypto'
 import { renameSync, rmSync, symlinkSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
-import { createTopic } from '../../../src/client/admin/index.ts'
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -10,13 +9,17 @@ import {
   IncrementalAlterConfigsResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../../src/protocol/index.ts'
-import { buildBatch } from '../../../src/records/index.ts'
+} from '#kafka/protocol'
+import { buildBatch } from '#kafka/records'
+import { createTopic } from '#client/admin'
 import type { Settings } from '../../harness/broker.ts'
 import { startInProcess } from '../../harness/in-process-node.ts'
 import type { InProcessNode } from '../../harness/in-process-node.ts'
 import { longTimeouts } from '../../harness/long-timeouts.ts'
 import { freePorts, temporaryFolder } from '../../harness/processes.ts'
+import { isAnswered } from '../../harness/tls/ping.ts'
+import { EXPIRED, issue, storeFiles } from '../../harness/tls/pki.ts'
+import type { Identity } from '../../harness/tls/pki.ts'
 import {
   admits,
   app,
@@ -30,9 +33,6 @@ import {
   startSsl,
   stranger,
 } from './nodes.fixture.ts'
-import { isAnswered } from '../../harness/tls/ping.ts'
-import { EXPIRED, issue, storeFiles } from '../../harness/tls/pki.ts'
-import type { Identity } from '../../harness/tls/pki.ts'
 
 const KEY_STORE = 'ssl.keystore.location'
 const TRUST_STORE = 'ssl.truststore.location'

@@ -1,12 +1,12 @@
 /** JKS and PKCS12 are tested in test/apache/tls, where Java writes them. */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readServerTls, StoreReader } from '../../../src/security/tls/index.ts'
-import { nodeProperties } from '../../../src/testing/local/node-config.ts'
-import { World } from '../../../src/world/index.ts'
+import { World } from '#foundation/simulated'
+import { readServerTls, StoreReader } from '#kafka/security/tls'
+import { nodeProperties } from '../../../src/app/testing/local/node-config.ts'
 import type { Settings } from '../../harness/broker.ts'
-import { app, ca, otherCa, server } from './nodes.fixture.ts'
 import type { Identity } from '../../harness/tls/pki.ts'
+import { app, ca, otherCa, server } from './nodes.fixture.ts'
 
 const key = createPrivateKey(server.key)
 const encrypted = (type: 'pkcs8' | 'sec1', cipher: string): string =>

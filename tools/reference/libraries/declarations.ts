@@ -6,7 +6,7 @@ import * as ast from 'typescript/ast'
 import { SymbolFlags } from 'typescript/sync'
 import type { Checker, Project, Symbol as TypeSymbol } from 'typescript/sync'
 
-import { present } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
 
 export interface Declaration {
   readonly signature: string

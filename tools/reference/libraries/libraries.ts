@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { API } from 'typescript/sync'
 
 import manifest from '../../../package.json' with { type: 'json' }
-import { present } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
 import { ExportReader, exportsOf } from './declarations.ts'
 import type { Export } from './declarations.ts'
 
@@ -30,7 +30,8 @@ export const ENTRY_POINTS: readonly EntryPoint[] = Object.entries(manifest.expor
   ([key, target]) => {
     if (typeof target === 'string') return []
     const name = key.slice('./'.length)
-    const path = 'highwater-source' in target ? target['highwater-source'] : `src/${name}/index.ts`
+    const path =
+      'highwater-source' in target ? target['highwater-source'] : `src/kafka/${name}/index.ts`
     return { name, source: join(ROOT, path), buildsOn: BUILDS_ON[name] }
   },
 )
@@ -60,7 +61,9 @@ export function readLibraries(config: string, entryPoints: readonly EntryPoint[]
       const names = new Map([...(symbols.get(entryPoint.buildsOn ?? '') ?? []), ...own])
       const exports = own
         // The protocol's page lists its hundreds of messages from their schemas.
-        .filter(([symbol]) => !symbol.declarations[0]?.path.includes('/src/protocol/messages/'))
+        .filter(
+          ([symbol]) => !symbol.declarations[0]?.path.includes('/src/kafka/protocol/messages/'),
+        )
         .map(([symbol, name]) => new ExportReader(project.checker, names).read(symbol, name))
       return { ...entryPoint, exports }
     })

@@ -1,5 +1,5 @@
 /** The reference page of a library, from its declarations and their comments. */
-import { present } from '../../../src/base/index.ts'
+import { present } from '#foundation/base'
 import { code } from '../markdown.ts'
 import type { Declaration, Export } from './declarations.ts'
 import { checkTypesExported, pageNameOf } from './libraries.ts'

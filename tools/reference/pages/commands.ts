@@ -1,9 +1,9 @@
 /** The page of commands, from the tree that commander builds for `--help`. */
 import { Command } from 'commander'
 import type { Argument, Option } from 'commander'
-import { withCluster } from '../../../src/cli/command-kit.ts'
-import { register } from '../../../src/cli/completion.ts'
-import { exitCodes } from '../../../src/cli/failure.ts'
+import { withCluster } from '../../../src/app/cli/command-kit.ts'
+import { register } from '../../../src/app/cli/completion.ts'
+import { exitCodes } from '../../../src/app/cli/failure.ts'
 import { code, table } from '../markdown.ts'
 import { checkDescribed, productSources } from '../sources.ts'
 
@@ -52,7 +52,7 @@ const CLUSTER_OPTIONS = withCluster(new Command()).options
 /** The variables that the code reads by name. Those of a node's configuration have their own page. */
 function variablesInCode(): string[] {
   return productSources()
-    .filter(({ path }) => !path.startsWith('src/node/config/'))
+    .filter(({ path }) => !path.startsWith('src/app/node/config/'))
     .flatMap(({ text }) => [...text.matchAll(/\benv(?:ironment)?(?:\[|, )'([A-Z\d_]+)'/g)])
     .map(([, name = '']) => name)
 }

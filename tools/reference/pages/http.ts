@@ -1,8 +1,13 @@
 /** The page of HTTP routes, from the table of routes and the console's tables of calls. */
-import { changes, messageCalls, questions, views } from '../../../src/console/worker/routes.ts'
-import { isConsolePath } from '../../../src/http/access.ts'
-import type { Route, Who } from '../../../src/http/route.ts'
-import { ROUTES } from '../../../src/http/routes.ts'
+import {
+  changes,
+  messageCalls,
+  questions,
+  views,
+} from '../../../src/operations/console/worker/routes.ts'
+import { isConsolePath } from '../../../src/broker/http/access.ts'
+import type { Route, Who } from '../../../src/broker/http/route.ts'
+import { ROUTES } from '../../../src/broker/http/routes.ts'
 import { code, table } from '../markdown.ts'
 import { productSources, visit } from '../sources.ts'
 import type { Source } from '../sources.ts'
@@ -187,7 +192,7 @@ function renderRoute(route: Route, sources: readonly Source[]): string {
 
 export function render(): string {
   const sources = productSources().filter(({ path }) =>
-    /^src\/(base\/stalls|http(-reports)?\/|security\/risks\/|io\/(log-levels|telemetry)\.ts)/.test(
+    /^src\/\w+\/(base\/stalls|http(-reports)?\/|security\/risks\/|io\/(log-levels|telemetry)\.ts)/.test(
       path,
     ),
   )

@@ -1,6 +1,6 @@
 /** The page of log events: names, levels and fields from the code, meanings from `log-meanings.ts`. */
-import { loggerOf, LOGGERS, ROOT_LOGGER } from '../../../src/io/index.ts'
-import { NOTABLE } from '../../../src/node/reports/event-log.ts'
+import { loggerOf, LOGGERS, ROOT_LOGGER } from '#foundation/io'
+import { NOTABLE } from '../../../src/app/node/reports/event-log.ts'
 import { logCallsIn } from '../log-calls.ts'
 import type { LogCall } from '../log-calls.ts'
 import { FAMILIES, MEANINGS } from '../log-meanings.ts'
@@ -46,7 +46,7 @@ export function render(): string {
   checkDescribed(calls.keys(), Object.keys({ ...MEANINGS, ...FAMILIES }), MEANINGS_FILE)
   // `feature` has no event any more, but a start with `--log-level feature=…` must not fail.
   const loggers = new Set([ROOT_LOGGER, 'feature', ...[...calls.keys()].map(loggerOf)])
-  checkDescribed(loggers, LOGGERS, 'LOGGERS of src/io/log-levels.ts')
+  checkDescribed(loggers, LOGGERS, 'LOGGERS of src/foundation/io/log-levels.ts')
   const events = [...calls]
     .flatMap(([event, itsCalls]) => eventsOf(event, itsCalls))
     .toSorted((a, b) => (a.event < b.event ? -1 : 1))

@@ -1,6 +1,6 @@
 /** The page of metrics, from the object literals that the code passes to `metrics.register`. */
-import { LATENCY_BUCKETS_MS } from '../../../src/io/histogram.ts'
-import { FLUSH_BUCKETS_MS } from '../../../src/log/flush/flush-times.ts'
+import { LATENCY_BUCKETS_MS } from '../../../src/foundation/io/histogram.ts'
+import { FLUSH_BUCKETS_MS } from '../../../src/storage/log/flush/flush-times.ts'
 import { code, table } from '../markdown.ts'
 import {
   callsIn,
@@ -33,121 +33,130 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Cluster',
     text: 'Only the active controller counts, and the other nodes report 0. So scrape the controllers too, and add up all nodes. Every node has the first three; nodes with the controller role have all.',
-    files: ['server/metrics/controller-metrics.ts'],
+    files: ['broker/server/metrics/controller-metrics.ts'],
   },
   {
     title: 'Metadata quorum',
     text: 'On every node. *Recent* means the last 30 to 60 seconds, or the time since the last scrape if that is longer.',
-    files: ['server/metrics/quorum-metrics.ts'],
+    files: ['broker/server/metrics/quorum-metrics.ts'],
   },
   {
     title: 'Process',
     text: 'On every node. There are no `jvm_` metrics: the panels of a Kafka dashboard that show them stay empty.',
-    files: ['server/metrics/process-metrics.ts'],
+    files: ['broker/server/metrics/process-metrics.ts'],
   },
   {
     title: 'Log directories',
     text: 'On every node, also for the directory of the metadata log. A failed directory has no samples of its space. If a disk does not answer within half a second, the scrape reports its last known space.',
-    files: ['server/metrics/log-dir-metrics.ts'],
+    files: ['broker/server/metrics/log-dir-metrics.ts'],
   },
   {
     title: 'Brokers and topics',
     text: 'On brokers. Idle partitions have samples too, and a scrape does not open their logs. After a crash, a log has no offsets and no size until it is recovered.',
-    files: ['server/metrics/broker-metrics.ts'],
+    files: ['broker/server/metrics/broker-metrics.ts'],
   },
   {
     title: 'Schema registry',
     text: 'On brokers with `schema.registry.listener`, from their first request on.',
-    files: ['registry/api/server.ts'],
+    files: ['broker/registry/api/server.ts'],
   },
   {
     title: 'Topics and groups',
     text: "With the names of kafka_exporter. Each series comes from one broker, so scrape all and add them up. A partition's offsets come from its leader, a group's series from its coordinator, and the rest from the live broker with the lowest id. A broker that may have been replaced in that role reports nothing. [Lag](../operations/monitoring.md#lag) says how fresh it is.",
-    files: ['server/metrics/exporter/topic-metrics.ts', 'server/metrics/exporter/group-metrics.ts'],
+    files: [
+      'broker/server/metrics/exporter/topic-metrics.ts',
+      'broker/server/metrics/exporter/group-metrics.ts',
+    ],
   },
   {
     title: 'Group coordinator',
     text: "On brokers, for the groups that each coordinates. Strimzi's example rules leave out Kafka's `group-coordinator-metrics`, so these names are Kafka's type and attribute, joined by underscores. Take `rate()` of the counters in place of Kafka's `…-rate`.",
-    files: ['server/metrics/coordinator-metrics.ts'],
+    files: ['broker/server/metrics/coordinator-metrics.ts'],
   },
   {
     title: 'Share groups',
     text: 'On brokers. Series with a label `partition` come from its leader while members fetch from it, and their counters begin at 0 when it loads the group. The backlog is [above](#topics-and-groups), and also exists without members.',
-    files: ['server/metrics/share-metrics.ts'],
+    files: ['broker/server/metrics/share-metrics.ts'],
   },
   {
     title: 'Replicated logs',
     text: 'On the broker that leads partition 2 of `NAME.meta`, one scrape late. A log has a sample only while [its state machine is stopped](../operations/replicated-logs.md#a-state-machine-has-stopped).',
-    files: ['server/metrics/machine-metrics.ts'],
+    files: ['broker/server/metrics/machine-metrics.ts'],
   },
   {
     title: 'Stores',
     text: "On the broker that leads the store's topic, also while no instance runs. The broker reads a store after a scrape, at most every 10 s, and a large one only every few minutes. With a store of 50 MB, that adds about 100 MB to its memory. In a secured cluster it uses its own login, which needs READ on the store's and its inboxes' topics. `kind` is `outbox`, `timers` or `inbox`. A broker reports 200 logs, and the 100 oldest waits of each.",
-    files: ['node/store-metrics.ts'],
+    files: ['app/node/store-metrics.ts'],
   },
   {
     title: 'Requests and connections',
     text: 'On every node.',
-    files: ['server/metrics/request-metrics.ts', 'server/kafka-server.ts'],
+    files: ['broker/server/metrics/request-metrics.ts', 'broker/server/kafka-server.ts'],
   },
   {
     title: 'Replication',
     text: 'On brokers. Each counts the partitions that it leads, so add up the brokers for the cluster.',
-    files: ['server/metrics/replication-metrics.ts', 'server/metrics/stall-metrics.ts'],
+    files: [
+      'broker/server/metrics/replication-metrics.ts',
+      'broker/server/metrics/stall-metrics.ts',
+    ],
   },
   {
     title: 'Durability',
     text: 'On brokers, for the partitions in use: one with a single replica has no samples before its first use. [Durability](../concepts/durability.md) explains flushes and the commit journal. A log directory without a journal has no samples of it.',
-    files: ['server/metrics/durability-metrics.ts', 'server/metrics/journal-metrics.ts'],
+    files: [
+      'broker/server/metrics/durability-metrics.ts',
+      'broker/server/metrics/journal-metrics.ts',
+    ],
   },
   {
     title: 'Cordons',
     text: 'On brokers. A [cordoned](../operations/disks.md#cordon-a-log-dir-or-a-broker) log directory takes no new replicas.',
-    files: ['server/metrics/cordon-metrics.ts'],
+    files: ['broker/server/metrics/cordon-metrics.ts'],
   },
   {
     title: 'Damage and repair',
     text: 'On brokers. [Recovery](../operations/recovery.md) says what to do about damage.',
-    files: ['server/metrics/damage-metrics.ts'],
+    files: ['broker/server/metrics/damage-metrics.ts'],
   },
   {
     title: 'Compaction',
     text: 'On brokers. See [compaction](../concepts/compaction.md).',
-    files: ['server/metrics/cleaner-metrics.ts'],
+    files: ['broker/server/metrics/cleaner-metrics.ts'],
   },
   {
     title: 'Transactions',
     text: 'On brokers. See [transactions](../concepts/transactions.md).',
-    files: ['server/metrics/transaction-metrics.ts'],
+    files: ['broker/server/metrics/transaction-metrics.ts'],
   },
   {
     title: 'Backup',
     text: 'Every node has `highwater_backup_enabled` and `highwater_backup_archiver`. Only the broker that archives has the others, and its counters begin at 0 when it takes over.',
-    files: ['server/metrics/backup-metrics.ts', 'backup/service/metrics.ts'],
+    files: ['broker/server/metrics/backup-metrics.ts', 'operations/backup/service/metrics.ts'],
   },
   {
     title: 'Overload',
     text: 'On every node. [Overload](../operations/overload.md#what-is-short) explains the resources.',
-    files: ['server/metrics/admission-metrics.ts'],
+    files: ['broker/server/metrics/admission-metrics.ts'],
   },
   {
     title: 'Quotas',
     text: 'On every node. The metrics of a [quota](../operations/security/quotas.md) have samples for the clients that it applies to.',
-    files: ['server/metrics/quota-metrics.ts'],
+    files: ['broker/server/metrics/quota-metrics.ts'],
   },
   {
     title: 'The scrape',
     text: 'On every node. The series of groups and quotas have [a limit](limits.md#metrics).',
-    files: ['server/metrics/cardinality-limiter.ts'],
+    files: ['broker/server/metrics/cardinality-limiter.ts'],
   },
   {
     title: 'Security',
     text: 'The metrics of certificates exist on nodes that use TLS, those of SASL on nodes with a SASL listener, and `highwater_authorizations_total` on nodes with an authorizer.',
     files: [
-      'security/node/node-tls.ts',
-      'security/sasl/login-report.ts',
-      'security/acls/authorizer.ts',
-      'http/guard.ts',
+      'kafka/security/node/node-tls.ts',
+      'kafka/security/sasl/login-report.ts',
+      'kafka/security/acls/authorizer.ts',
+      'broker/http/guard.ts',
     ],
   },
 ]

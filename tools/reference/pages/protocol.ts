@@ -1,6 +1,6 @@
 /** docs/reference/protocol.md. test/docs/protocol-reference.test.ts runs its example. */
-import * as protocol from '../../../src/protocol/index.ts'
-import type { VersionRange } from '../../../src/protocol/index.ts'
+import * as protocol from '#kafka/protocol'
+import type { VersionRange } from '#kafka/protocol'
 import { checkTypesExported, libraryNamed } from '../libraries/libraries.ts'
 import { exportSection } from '../libraries/page.ts'
 import { code, table } from '../markdown.ts'

@@ -1,6 +1,6 @@
 /** The page of roles, from the presets of `acl create`. */
-import { logPresets, queuePresets } from '../../../src/cli/security/presets.ts'
-import type { Presets, Permissions } from '../../../src/cli/security/presets.ts'
+import { logPresets, queuePresets } from '../../../src/app/cli/security/presets.ts'
+import type { Presets, Permissions } from '../../../src/app/cli/security/presets.ts'
 import { code, table } from '../markdown.ts'
 
 function renderPermissions(permissions: readonly Permissions[]): string {

@@ -3,8 +3,8 @@
  * API that a listener lacks must belong to a row of `MISSING`, and such a row must go when all its
  * APIs are served: otherwise the page does not render.
  */
-import { apis, type Api } from '../../../src/protocol/index.ts'
-import { controllerHandlers, handlers } from '../../../src/server/handlers/index.ts'
+import { apis, type Api } from '#kafka/protocol'
+import { controllerHandlers, handlers } from '#broker/server/handlers'
 import { table } from '../markdown.ts'
 
 type Listener = Api['listeners'][number]

@@ -2,9 +2,9 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { OLD_NAMES } from '../../../src/node/config/bitnami.ts'
-import { fromEnvironment, NOT_KEYS } from '../../../src/node/config/environment.ts'
-import { JAVA_LOGGERS } from '../../../src/node/config/log-levels.ts'
+import { OLD_NAMES } from '../../../src/app/node/config/bitnami.ts'
+import { fromEnvironment, NOT_KEYS } from '../../../src/app/node/config/environment.ts'
+import { JAVA_LOGGERS } from '../../../src/app/node/config/log-levels.ts'
 import { code, table } from '../markdown.ts'
 import { codes } from './values.ts'
 

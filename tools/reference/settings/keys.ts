@@ -1,42 +1,5 @@
 /** The tables of the topic keys and broker keys that have an effect. */
-import { present } from '../../../src/base/index.ts'
-import { backupConfigs } from '../../../src/metadata/configs/broker/backup.ts'
-import { cleanerConfigs } from '../../../src/metadata/configs/broker/cleaner.ts'
-import { diskConfigs } from '../../../src/metadata/configs/broker/disk.ts'
-import {
-  groupCoordinatorConfigs,
-  offsetConfigs,
-} from '../../../src/metadata/configs/broker/groups.ts'
-import { isPerListener } from '../../../src/metadata/configs/broker/listener-keys.ts'
-import { logConfigs } from '../../../src/metadata/configs/broker/log.ts'
-import { networkConfigs } from '../../../src/metadata/configs/broker/network.ts'
-import {
-  httpConfigs,
-  registryConfigs,
-  metadataLogConfigs,
-  nodeConfigs,
-} from '../../../src/metadata/configs/broker/node.ts'
-import { oauthConfigs } from '../../../src/metadata/configs/broker/oauth.ts'
-import { quorumConfigs } from '../../../src/metadata/configs/broker/quorum.ts'
-import { quotaConfigs } from '../../../src/metadata/configs/broker/quotas.ts'
-import { brokerReplicationConfigs } from '../../../src/metadata/configs/broker/replication.ts'
-import { securityConfigs } from '../../../src/metadata/configs/broker/security.ts'
-import { shareConfigs } from '../../../src/metadata/configs/broker/share.ts'
-import { streamsConfigs } from '../../../src/metadata/configs/broker/streams.ts'
-import { sslConfigs } from '../../../src/metadata/configs/broker/ssl.ts'
-import { topicDefaultConfigs } from '../../../src/metadata/configs/broker/topics.ts'
-import { transactionConfigs } from '../../../src/metadata/configs/broker/transactions.ts'
-import { synonymsOfTopicKey } from '../../../src/metadata/configs/synonyms.ts'
-import {
-  messageConfigs,
-  retentionConfigs,
-  segmentConfigs,
-  topicReplicationConfigs,
-} from '../../../src/metadata/configs/topic/topic-configs.ts'
-import {
-  isReadOnlyFromFile,
-  isWithoutEffect,
-} from '../../../src/metadata/configs/without-effect.ts'
+import { present } from '#foundation/base'
 import {
   brokerConfig,
   brokerConfigNames,
@@ -45,9 +8,46 @@ import {
   groupConfigNames,
   topicConfig,
   topicConfigNames,
-} from '../../../src/metadata/index.ts'
-import type { ConfigDefinition } from '../../../src/metadata/index.ts'
-import { readNodeConfig } from '../../../src/node/config/node-config.ts'
+} from '#kafka/metadata'
+import type { ConfigDefinition } from '#kafka/metadata'
+import { readNodeConfig } from '../../../src/app/node/config/node-config.ts'
+import { backupConfigs } from '../../../src/kafka/metadata/configs/broker/backup.ts'
+import { cleanerConfigs } from '../../../src/kafka/metadata/configs/broker/cleaner.ts'
+import { diskConfigs } from '../../../src/kafka/metadata/configs/broker/disk.ts'
+import {
+  groupCoordinatorConfigs,
+  offsetConfigs,
+} from '../../../src/kafka/metadata/configs/broker/groups.ts'
+import { isPerListener } from '../../../src/kafka/metadata/configs/broker/listener-keys.ts'
+import { logConfigs } from '../../../src/kafka/metadata/configs/broker/log.ts'
+import { networkConfigs } from '../../../src/kafka/metadata/configs/broker/network.ts'
+import {
+  httpConfigs,
+  registryConfigs,
+  metadataLogConfigs,
+  nodeConfigs,
+} from '../../../src/kafka/metadata/configs/broker/node.ts'
+import { oauthConfigs } from '../../../src/kafka/metadata/configs/broker/oauth.ts'
+import { quorumConfigs } from '../../../src/kafka/metadata/configs/broker/quorum.ts'
+import { quotaConfigs } from '../../../src/kafka/metadata/configs/broker/quotas.ts'
+import { brokerReplicationConfigs } from '../../../src/kafka/metadata/configs/broker/replication.ts'
+import { securityConfigs } from '../../../src/kafka/metadata/configs/broker/security.ts'
+import { shareConfigs } from '../../../src/kafka/metadata/configs/broker/share.ts'
+import { sslConfigs } from '../../../src/kafka/metadata/configs/broker/ssl.ts'
+import { streamsConfigs } from '../../../src/kafka/metadata/configs/broker/streams.ts'
+import { topicDefaultConfigs } from '../../../src/kafka/metadata/configs/broker/topics.ts'
+import { transactionConfigs } from '../../../src/kafka/metadata/configs/broker/transactions.ts'
+import { synonymsOfTopicKey } from '../../../src/kafka/metadata/configs/synonyms.ts'
+import {
+  messageConfigs,
+  retentionConfigs,
+  segmentConfigs,
+  topicReplicationConfigs,
+} from '../../../src/kafka/metadata/configs/topic/topic-configs.ts'
+import {
+  isReadOnlyFromFile,
+  isWithoutEffect,
+} from '../../../src/kafka/metadata/configs/without-effect.ts'
 import { code, table } from '../markdown.ts'
 import { asText, codes, defaultOf, valuesOf } from './values.ts'
 

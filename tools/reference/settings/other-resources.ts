@@ -1,7 +1,11 @@
 /** Keys that belong neither to a topic nor to the declarations of a broker. */
-import { LOGGERS } from '../../../src/io/index.ts'
-import { CLIENT_QUOTAS, IP_QUOTA, valueProblem } from '../../../src/security/quotas/entities.ts'
-import type { QuotaKey } from '../../../src/security/quotas/entities.ts'
+import { LOGGERS } from '#foundation/io'
+import {
+  CLIENT_QUOTAS,
+  IP_QUOTA,
+  valueProblem,
+} from '../../../src/kafka/security/quotas/entities.ts'
+import type { QuotaKey } from '../../../src/kafka/security/quotas/entities.ts'
 import { code, table } from '../markdown.ts'
 
 const QUOTAS: Readonly<Record<QuotaKey, string>> = {

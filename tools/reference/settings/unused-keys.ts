@@ -1,13 +1,8 @@
 /** The keys that change nothing, and those with which a node does not start. */
-import { present } from '../../../src/base/index.ts'
-import * as foreign from '../../../src/metadata/configs/checks/foreign-keys.ts'
-import { whyWithoutEffect } from '../../../src/metadata/configs/without-effect.ts'
-import {
-  brokerConfig,
-  brokerConfigNames,
-  topicConfig,
-  topicConfigNames,
-} from '../../../src/metadata/index.ts'
+import { present } from '#foundation/base'
+import { brokerConfig, brokerConfigNames, topicConfig, topicConfigNames } from '#kafka/metadata'
+import * as foreign from '../../../src/kafka/metadata/configs/checks/foreign-keys.ts'
+import { whyWithoutEffect } from '../../../src/kafka/metadata/configs/without-effect.ts'
 import { code, table } from '../markdown.ts'
 import { asText, codes, defaultOf, valuesOf } from './values.ts'
 

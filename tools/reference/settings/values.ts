@@ -1,7 +1,7 @@
 /** How the reference of settings shows a declaration's default and its allowed values. */
-import { INT32_MAX, INT64_MAX } from '../../../src/base/index.ts'
-import { formatConfig } from '../../../src/metadata/index.ts'
-import type { ConfigDefinition } from '../../../src/metadata/index.ts'
+import { INT32_MAX, INT64_MAX } from '#foundation/base'
+import { formatConfig } from '#kafka/metadata'
+import type { ConfigDefinition } from '#kafka/metadata'
 import { code } from '../markdown.ts'
 
 type Units = ReadonlyArray<readonly [name: string, size: number]>

@@ -2,9 +2,9 @@
  * Avro's logical types: what the bytes or the integer of a decimal, time, UUID or duration mean.
  * The rules are those of the section "Logical Types" in Avro's specification 1.12. Pure.
  */
-import type { Branch } from '../../../formats/avro/index.ts'
-import { JsonNumber } from '../../../formats/index.ts'
-import type { Json } from '../../../formats/index.ts'
+import { JsonNumber } from '#kafka/schemas'
+import type { Json } from '#kafka/schemas'
+import type { Branch } from '#kafka/schemas/avro'
 import { fromHex, toUuid } from '../bytes.ts'
 import {
   atScale,

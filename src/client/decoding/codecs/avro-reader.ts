@@ -1,6 +1,6 @@
 /** Turns Avro's binary encoding into JSON. Pure. */
-import { labelOf } from '../../../formats/avro/index.ts'
-import type { AvroType, Branch, EnumType, RecordType } from '../../../formats/avro/index.ts'
+import { labelOf } from '#kafka/schemas/avro'
+import type { AvroType, Branch, EnumType, RecordType } from '#kafka/schemas/avro'
 import { OutputLimit } from '../output-limit.ts'
 import { doubleText, floatText } from '../values.ts'
 import { AvroInput, AvroOutput } from './avro-binary.ts'

@@ -1,8 +1,8 @@
 /** Turns JSON into Avro's binary encoding. It throws rather than round a number or drop a field. Pure. */
-import { isNamed, labelOf } from '../../../formats/avro/index.ts'
-import type { AvroType, Branch, EnumType, RecordType } from '../../../formats/avro/index.ts'
-import { isJsonArray, isJsonObject, JsonNumber } from '../../../formats/index.ts'
-import type { Json, JsonArray, JsonObject } from '../../../formats/index.ts'
+import { isJsonArray, isJsonObject, JsonNumber } from '#kafka/schemas'
+import type { Json, JsonArray, JsonObject } from '#kafka/schemas'
+import { isNamed, labelOf } from '#kafka/schemas/avro'
+import type { AvroType, Branch, EnumType, RecordType } from '#kafka/schemas/avro'
 import { parseDecimal } from '../values.ts'
 import { AvroOutput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'

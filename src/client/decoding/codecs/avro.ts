@@ -2,9 +2,9 @@
  * The Avro codec. It uses Avro's own JSON encoding, in which a union names its branch. Logical
  * types are an exception: `avro-logical.ts` defines their JSON form.
  */
-import { parseAvro } from '../../../formats/avro/index.ts'
-import type { Branch } from '../../../formats/avro/index.ts'
-import { readJson } from '../../../formats/index.ts'
+import { readJson } from '#kafka/schemas'
+import { parseAvro } from '#kafka/schemas/avro'
+import type { Branch } from '#kafka/schemas/avro'
 import type { Codec, FieldType, Schema } from '../schema.ts'
 import { logicalOf } from './avro-logical.ts'
 import { readAsJson } from './avro-reader.ts'

@@ -1,6 +1,6 @@
 /** What the writers of Avro and Protobuf share: numbers in JSON, and the error for a value that does not fit. */
-import { JsonNumber, printJson } from '../../../formats/index.ts'
-import type { Json } from '../../../formats/index.ts'
+import { JsonNumber, printJson } from '#kafka/schemas'
+import type { Json } from '#kafka/schemas'
 import { atScale, parseDecimal } from '../values.ts'
 
 /** The JSON does not fit the schema. The message names the field. */

@@ -1,6 +1,6 @@
 /** Well-known Protobuf messages that JSON writes as one string or number. Pure. */
-import type { Json } from '../../../formats/index.ts'
-import { defaultJsonName } from '../../../formats/protobuf/index.ts'
+import type { Json } from '#kafka/schemas'
+import { defaultJsonName } from '#kafka/schemas/protobuf'
 import { toBase64 } from '../bytes.ts'
 import {
   decimalText,

@@ -17,7 +17,7 @@ import {
   SCALARS,
   verifiesUtf8,
   wireTypeOf,
-} from '../../../formats/protobuf/index.ts'
+} from '#kafka/schemas/protobuf'
 import type {
   Enum,
   Field,
@@ -26,7 +26,7 @@ import type {
   Oneof,
   ScalarName,
   Scope,
-} from '../../../formats/protobuf/index.ts'
+} from '#kafka/schemas/protobuf'
 
 /** How deep messages may lie within each other, as in Protobuf's own libraries. Map entries do not count. */
 export const DEPTH_MAX = 100

@@ -6,7 +6,7 @@
  * - ProtoJSON is Protobuf's own mapping (protobuf.dev/programming-guides/json). What it cannot
  *   express, such as an `Any` of an unknown type, is printed as a plain message.
  */
-import { indexOf, placeOf } from '../../../formats/protobuf/index.ts'
+import { indexOf, placeOf } from '#kafka/schemas/protobuf'
 import { toBase64, toHex } from '../bytes.ts'
 import type { OutputLimit } from '../output-limit.ts'
 import { doubleText, floatText, objectText } from '../values.ts'

@@ -1,7 +1,7 @@
 /** Reads Protobuf's binary encoding (protobuf.dev/programming-guides/encoding). Pure. */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { present } from '../../../base/index.ts'
-import { indexOf } from '../../../formats/protobuf/index.ts'
+import { present } from '#foundation/base'
+import { indexOf } from '#kafka/schemas/protobuf'
 import { DEPTH_MAX } from './protobuf-layouts.ts'
 import type { Layout, Layouts, MessageField } from './protobuf-layouts.ts'
 

@@ -3,9 +3,9 @@
  * mixed. It throws rather than round an integer or drop a field. Pure.
  */
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { isJsonArray, isJsonObject, JsonNumber } from '../../../formats/index.ts'
-import type { Json, JsonObject } from '../../../formats/index.ts'
-import { indexOf, placeOf, SCALARS } from '../../../formats/protobuf/index.ts'
+import { isJsonArray, isJsonObject, JsonNumber } from '#kafka/schemas'
+import type { Json, JsonObject } from '#kafka/schemas'
+import { indexOf, placeOf, SCALARS } from '#kafka/schemas/protobuf'
 import { fromBase64, toBase64 } from '../bytes.ts'
 import { parseDecimal } from '../values.ts'
 import { cannotHold, floatOf, integerOf, MisfitError, textOf } from './input.ts'

@@ -3,9 +3,9 @@
  * its message type in the `.proto` file.
  */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
-import { readJson } from '../../../formats/index.ts'
-import { isMapEntry, parseProtobuf } from '../../../formats/protobuf/index.ts'
-import type { File, Loaded, Message, Scope } from '../../../formats/protobuf/index.ts'
+import { readJson } from '#kafka/schemas'
+import { isMapEntry, parseProtobuf } from '#kafka/schemas/protobuf'
+import type { File, Loaded, Message, Scope } from '#kafka/schemas/protobuf'
 import { OutputLimit } from '../output-limit.ts'
 import type { Codec, FieldType, Schema } from '../schema.ts'
 import { isWrapper } from './protobuf-known.ts'

@@ -1,5 +1,5 @@
 /** What the random samples of all formats share, and those of JSON Schema. */
-import { Prng } from '../../../base/index.ts'
+import { Prng } from '#foundation/base'
 import type { Schema } from '../schema.ts'
 import { objectText } from '../values.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { groupMetadataRecord, offsetTombstone } from '../../../coordinator-records/index.ts'
+import { groupMetadataRecord, offsetTombstone } from '#kafka/coordinator-records'
 import { fromHex } from '../bytes.ts'
 import { internalDecoder } from './records.ts'
 

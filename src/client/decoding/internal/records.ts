@@ -1,17 +1,14 @@
 /** Decodes `__consumer_offsets`, `__transaction_state` and `__share_group_state` with the coordinators' own readers. Pure. */
-import { readGroupMetadata, readKey, readOffsetCommit } from '../../../coordinator-records/index.ts'
-import { inspectGroupRecord } from '../../../coordinator-records/inspect/index.ts'
-import { readStateRecord } from '../../../coordinator-records/share-state/index.ts'
-import {
-  readTransaction,
-  readTransactionalId,
-} from '../../../coordinator-records/transactions/index.ts'
-import { coordinatorTopics } from '../../../metadata/index.ts'
+import { readGroupMetadata, readKey, readOffsetCommit } from '#kafka/coordinator-records'
+import { inspectGroupRecord } from '#kafka/coordinator-records/inspect'
+import { readStateRecord } from '#kafka/coordinator-records/share-state'
+import { readTransaction, readTransactionalId } from '#kafka/coordinator-records/transactions'
+import { coordinatorTopics } from '#kafka/metadata'
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
   readConsumerProtocol,
-} from '../../../protocol/index.ts'
+} from '#kafka/protocol'
 import type { TopicDecoder } from '../decoder.ts'
 import { bytesToJson } from '../json-line.ts'
 import type { Shown } from '../schema.ts'

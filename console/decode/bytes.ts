@@ -1,2 +1,0 @@
-/** What the page shares with the command line: bytes as text, frames, numbers and JSON lines. */
-export * from '../../src/client/decoding/index.ts'

@@ -1,6 +1,0 @@
-import { textOfFile } from '../../src/base/text/index.ts'
-
-/** `File.text` knows only UTF-8. */
-export async function textOf(file: File): Promise<string> {
-  return textOfFile(new Uint8Array(await file.arrayBuffer()))
-}

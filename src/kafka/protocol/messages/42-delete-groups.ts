@@ -1,0 +1,33 @@
+/**
+ * DeleteGroups: deletes groups without members.
+ *
+ * - 2: flexible.
+ * - 3: error messages.
+ */
+import { array, field, int16, int32, message, nullable, string, text } from '#kafka/codec'
+import { defineApi } from '../api.ts'
+
+export const DeleteGroupsRequest = message(
+  { name: 'DeleteGroupsRequest', key: 42, versions: [0, 3], flexibleSince: 2 },
+  {
+    groupsNames: array(string),
+  },
+)
+
+export const DeleteGroupsResponse = message(
+  { name: 'DeleteGroupsResponse', key: 42, versions: [0, 3], flexibleSince: 2 },
+  {
+    throttleTimeMs: field(int32),
+    results: array({
+      groupId: string,
+      errorCode: int16,
+      errorMessage: field(nullable(text), { since: 3, default: null }),
+    }),
+  },
+)
+
+export const DeleteGroupsApi = defineApi(DeleteGroupsRequest, DeleteGroupsResponse, {
+  refuse: ({ groupsNames }, errorCode, errorMessage) => ({
+    results: groupsNames.map((groupId) => ({ groupId, errorCode, errorMessage })),
+  }),
+})

@@ -1,0 +1,34 @@
+/** Joins a log's snapshots and its retention, each of which needs the other on a full disk. */
+import { Retention } from '#libraries/state-machine'
+import type { LogEvent } from '#libraries/state-machine'
+import type { Partition } from '../partition/partition.ts'
+import { ClusterRetention } from './retention.ts'
+import { Snapshots } from './snapshots.ts'
+import type { SnapshotPartitions } from './snapshots.ts'
+
+/** It sends no request. */
+export function openHistory(
+  partitions: SnapshotPartitions & { readonly header: Partition },
+  report: (event: LogEvent) => void,
+): { storage: ClusterRetention; retention: Retention; snapshots: Snapshots } {
+  const { records, header, manifests, chunks } = partitions
+  const storage = new ClusterRetention(partitions, report)
+  const retention = new Retention(storage)
+  const snapshots = new Snapshots(partitions, retention, report)
+  storage.snapshots = snapshots
+  storage.freeSnapshots = () => snapshots.freeChunks()
+  storage.olderSnapshot = async () => {
+    const older = await snapshots.older()
+    // A plain log applies no bytes, and only its program knows which records may go.
+    return older !== null && older.appliedBytes > 0 ? older.offset : 0
+  }
+  for (const partition of [records, header, manifests, chunks]) {
+    partition.onDiskMayBeFull = (isLikely) => {
+      for (const listener of storage.onDiskFull) listener()
+      // Readers write only to the other two, and must not trim. A trim reads a snapshot, which
+      // is too costly for each failover.
+      if (isLikely && (partition === records || partition === chunks)) retention.onDiskFull()
+    }
+  }
+  return { storage, retention, snapshots }
+}

@@ -1,6 +1,0 @@
-import type { HostPort } from '../../quorum/index.ts'
-
-/** `host:port`, with an IPv6 address in brackets. */
-export function showAddress({ host, port }: HostPort): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
-}

@@ -1,8 +1,0 @@
-import manifest from '../../package.json' with { type: 'json' }
-import { HIGHWATER_SOFTWARE_NAME } from '../protocol/extensions/index.ts'
-
-/** How our connections introduce themselves in an ApiVersions request (KIP-511). */
-export const CLIENT_SOFTWARE = {
-  clientSoftwareName: HIGHWATER_SOFTWARE_NAME,
-  clientSoftwareVersion: manifest.version,
-}
