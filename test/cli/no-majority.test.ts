@@ -40,15 +40,13 @@ beforeAll(async () => {
   })
   await client.disconnect()
   for (const [partition, lines] of ['a\nb\nc\n', 'x\n'].entries())
-    await eventually(
-      'the records',
-      async () => (await run(`produce t -p ${partition}`, lines, '60s')).code === 0,
-    )
+    expect((await run(`produce t -p ${partition}`, lines, '60s')).code).toBe(0)
   expect((await run('group reset-offsets g -t one --to start --execute', '', '60s')).code).toBe(0)
   for (const node of [...cluster.controllers, cluster.broker(2)]) await node.kill()
-  await eventually('the expiry of the lease', async () =>
-    (await run('consume t -p 0 --exit')).stderr.includes('cannot confirm'),
-  )
+  await eventually('the expiry of the lease', async () => {
+    const { stderr } = await run('consume t -p 0 --exit')
+    return stderr.includes('cannot confirm') || undefined
+  })
 })
 afterAll(() => cluster.close())
 

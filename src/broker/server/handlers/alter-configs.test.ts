@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import type { Draft } from '#kafka/codec'
+import { BrokerSettings, emptyImage } from '#kafka/metadata'
 import { errorName } from '#kafka/protocol'
 import type { AlterConfigsResponse } from '#kafka/protocol'
 import { controllerRequests } from '#broker/controller'
@@ -28,6 +29,8 @@ describe.each([
     const services = {
       nodeId: 1,
       controller: { submit },
+      image: () => emptyImage,
+      brokerSettings: () => new BrokerSettings(new Map()),
     } as unknown as Broker
     const names: Array<[number, string]> = [
       [TOPIC, '2'],

@@ -24,7 +24,8 @@ test('each row of the table of recovery cases names a test', () => {
 })
 
 test.each(rows)('the test of the recovery case exists: $found', ({ file, name }) => {
-  const source = realDisk.readFile(`${moduleDir}/${file}`).toString('utf8')
+  const base = /^(src|test)\//.test(file) ? `${moduleDir}/../../..` : moduleDir
+  const source = realDisk.readFile(`${base}/${file}`).toString('utf8')
   // A name in quotes of its own, or the beginning of one that counts its cases.
   expect(source.includes(`'${name}'`) || source.includes(`'${name} (`)).toBe(true)
 })
