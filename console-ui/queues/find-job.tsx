@@ -43,7 +43,7 @@ function Found({ queue, id, changes }: { queue: string; id: string; changes: num
           {status === null ? (
             <p>
               No job with this id waits or is dead. Of those that run or have ended, the queue knows
-              only recent ones with an own id or from a schedule.
+              only recent ones with a custom job id or from a schedule.
             </p>
           ) : (
             <p>

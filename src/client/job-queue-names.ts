@@ -1,4 +1,4 @@
-/** The names by which tools recognize the parts of a job queue (`src/libraries/queue`). */
+/** The client id and the topic suffix by which tools recognize a job queue (`src/libraries/queue`). */
 
 export const JOB_QUEUE_CLIENT_ID = 'highwater-queue'
 

@@ -1,5 +1,5 @@
 /**
- * Builds the responses of `reports.ts` from the node's state, and omits what the caller is not
+ * Builds the responses of `kafka/http-reports` from the node's state, and omits what the caller is not
  * authorized to see.
  */
 import manifest from '../../../package.json' with { type: 'json' }

@@ -1,4 +1,4 @@
-/** Loads addons, and packages that few programs need, at their first use. Bundlers leave these out. */
+/** Loads addons, and packages that few programs need, at their first use. Bundlers do not bundle them. */
 import { createRequire } from 'node:module'
 
 /** The build lists these for file tracers, which cannot follow `loadPackage`. */

@@ -1,4 +1,4 @@
-/** IP addresses as text and as bytes. Java writes `0:0:0:0:0:0:0:1` where Node writes `::1`. */
+/** Parses IP addresses, and formats them as Java does: `0:0:0:0:0:0:0:1` where Node writes `::1`. */
 
 const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/
 const IPV6_CHARACTERS = /^[\da-f:.]+$/i

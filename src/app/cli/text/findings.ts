@@ -1,4 +1,4 @@
-/** Formats the findings of the checks in the module `durability` as text. */
+/** Formats the findings of the checks in the module `doctor` as text. */
 import type { AllDisksLost, Finding } from '#operations/doctor'
 import { oneLine } from '../output.ts'
 

@@ -1,6 +1,6 @@
 /**
  * What a node assumes inside Highwater's container image (`deploy/image/`), so that it can stand in
- * for the images of Apache Kafka, Confluent and Bitnami. The facts are from `docker/` in Apache
+ * for the images of Apache Kafka, Confluent and Bitnami. Paths and defaults are from `docker/` in Apache
  * Kafka's sources. Whatever the user sets wins.
  */
 import { isAlone } from './node-config.ts'

@@ -1,5 +1,5 @@
 /**
- * What the coordinator stores for one transactional id.
+ * The transitions between the states of a transactional id.
  *
  *     Empty ──add──> Ongoing ──end──> PrepareCommit ──markers written──> CompleteCommit
  *                       └─end, time-out, fencing─> PrepareAbort ──markers written──> CompleteAbort

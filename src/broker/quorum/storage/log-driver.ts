@@ -1,6 +1,4 @@
-/**
- * Reading the metadata log: whole batches in order, as the listener and the voter set need them.
- */
+/** Opens the metadata log, and reads its batches for the `MetadataListener` and for the history of the voters. */
 import { METADATA_TOPIC_ID, partitionName } from '#foundation/base'
 import type { CommittedBatch } from '#kafka/metadata'
 import { lastOffsetOf, offsetEndOf, wholeBatches } from '#kafka/records'

@@ -1,6 +1,7 @@
 /**
- * The order of the statements in a message or a file. A record names its message by position, and
- * protoc counts the messages that maps and groups declare. So fields and nested messages must be
+ * The order of the statements in a message or a file. A Kafka record identifies its message type by
+ * index, and protoc also counts the types that map and group fields declare implicitly.
+ * So fields and nested messages must be
  * printed in an order from which protoc counts the same positions again.
  */
 import { isSameList } from '#foundation/base'

@@ -21,7 +21,7 @@ import type { JobRecord, JobLocation } from '../storage/job-record.ts'
 import { JobStore } from '../storage/job-store.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { moveDelayedJobs } from '../worker/delay-mover.ts'
-import { runWithRestarts } from '../worker/retries.ts'
+import { runWithRestarts } from '../worker/loop-backoff.ts'
 import { findUnacquiredRanges } from './cancel.ts'
 
 /** A job may change its level before the mover has seen the request. Then it is sought again. */

@@ -9,7 +9,7 @@ import { countUnsettled, deleteMarkedRecords, settleMarkedJobs } from '../admin/
 import { giveRowsToBacklog, SHORT_SCAN_RECORDS } from '../admin/jobs-without-rows.ts'
 import { countBacklog, findBacklogs, readJobs } from '../storage/backlog.ts'
 import { newJob } from '../storage/job-record.ts'
-import type { WorkerContext } from '../worker/retries.ts'
+import type { WorkerContext } from '../worker/loop-backoff.ts'
 import { lastMarksOf } from './emptying.ts'
 import { originalOf, unfinishedHolderOf } from './lost-jobs.ts'
 import type { LostJobs } from './lost-jobs.ts'

@@ -35,8 +35,8 @@ import { levelExitTimeMs, DELAY_LEVEL_COUNT, DELAY_PRECISION_MS } from '../stora
 import { isClockProbe, decodeJob, formatPlace, waitMsOf, withPlace } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
-import { reportDeadLetter, RetryTracker } from './retries.ts'
-import type { WorkerContext } from './retries.ts'
+import { reportDeadLetter, RetryTracker } from './loop-backoff.ts'
+import type { WorkerContext } from './loop-backoff.ts'
 import { ConsumedRecordDeleter } from './trimmer.ts'
 
 /**

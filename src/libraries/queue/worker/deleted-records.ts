@@ -12,7 +12,7 @@ import { listStartAndEndOffsets, partitionsOf } from '#client/offsets'
 import { QueueError } from '../errors.ts'
 import { lastMarksOf } from '../state/emptying.ts'
 import type { SharedState } from '../state/shared-state.ts'
-import type { WorkerContext } from './retries.ts'
+import type { WorkerContext } from './loop-backoff.ts'
 
 /** Says nothing of jobs that `cancelAll` has cancelled. Never rejects. */
 export async function reportUnlessCancelled(

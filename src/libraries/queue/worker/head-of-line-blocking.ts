@@ -7,7 +7,7 @@ import { describeConfigsAt } from '#client/admin'
 import { listStartAndEndOffsets } from '#client/offsets'
 import { QueueError } from '../errors.ts'
 import type { DeliveredJob } from './finished-jobs.ts'
-import type { WorkerContext } from './retries.ts'
+import type { WorkerContext } from './loop-backoff.ts'
 
 const RECORD_LOCKS_MAX_KEY = 'share.partition.max.record.locks'
 

@@ -14,8 +14,8 @@ import { ERASER_ID_PREFIX, MEMBER_ID_PREFIX } from '../state/members.ts'
 import type { CopiedRanges } from './copied-ranges.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
-import { RetryTracker } from './retries.ts'
-import type { WorkerContext } from './retries.ts'
+import { RetryTracker } from './loop-backoff.ts'
+import type { WorkerContext } from './loop-backoff.ts'
 
 /** A member that has no assignment for this long reports an error. */
 const UNASSIGNED_MS = 30_000

@@ -14,7 +14,7 @@ import { checkError, KafkaError, isRetriable } from '#client'
 import { deleteRecords, groupOffsets } from '#client/admin'
 import type { CommittedPartitionOffset } from '#client/admin'
 import { asQueueError } from '../wrap-error.ts'
-import type { WorkerContext } from './retries.ts'
+import type { WorkerContext } from './loop-backoff.ts'
 
 /**
  * The delay between the first two polls. It is short, so that a short-lived worker deletes records

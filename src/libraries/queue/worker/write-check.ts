@@ -6,8 +6,8 @@
 import { sleepUnlessAborted, sleep } from '#foundation/io'
 import { checkWritable, isTopicMissing, setUpQueue } from '../storage/setup.ts'
 import type { SetupOptions } from '../storage/setup.ts'
-import { RetryTracker } from './retries.ts'
-import type { WorkerContext } from './retries.ts'
+import { RetryTracker } from './loop-backoff.ts'
+import type { WorkerContext } from './loop-backoff.ts'
 
 /** A write that takes longer is probably being retried. */
 const SLOW_WRITE_MS = 1_000

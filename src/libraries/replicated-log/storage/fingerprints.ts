@@ -1,9 +1,10 @@
 /**
- * Stores a state machine's fingerprints: checksums of its state at an offset. They are in the
- * manifests' partition, and are trimmed with the manifests. A fingerprint's key is the offset below
- * which its writer has checked or accepted the other fingerprints, and the new fingerprint replaces
- * those. A running instance's fingerprint also replaces that instance's earlier fingerprints, but
- * never a fingerprint of a clean close.
+ * Stores a state machine's fingerprints: checksums of its state at an offset. They are records in
+ * the partition of the snapshot manifests, and are trimmed with the manifests.
+ *
+ * A record's key is an offset in that partition. The writer has checked or accepted the fingerprints
+ * that are stored below that offset, so the new record supersedes them. A running instance also
+ * supersedes its own earlier fingerprints, but never a fingerprint that a clean close has written.
  */
 import { decodeFingerprint, encodeFingerprint, RUNNING } from '#libraries/state-machine'
 import type { Fingerprint, ListedFingerprint } from '#libraries/state-machine'

@@ -1,6 +1,6 @@
 /**
  * How outboxes are stored: as ordinary rows, so that snapshots and backups need not know them.
- * Their tables have a ':' in the name, which no program can declare. See
+ * Their tables have a ':' in the name, which an application's table cannot have. See
  * docs/internals/store-format.md.
  */
 import { sha256 } from '../format.ts'

@@ -1,4 +1,4 @@
-/** Says on stderr what a `consume` that prints nothing is waiting for. */
+/** Explains on stderr why `consume` is waiting, when it has printed no record. */
 import { partitionName, someOf } from '#foundation/base'
 import type { Wait } from '#client/consumer'
 

@@ -1,4 +1,4 @@
-/** `queue schedules`, `queue schedule`, `queue run-schedule` and `queue remove-schedule`. */
+/** The commands that list a queue's schedules, and that create, change, run or remove a schedule. */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { isoTime } from '#foundation/base'

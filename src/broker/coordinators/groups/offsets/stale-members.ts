@@ -1,6 +1,6 @@
 /**
  * Makes running consumers fetch their offsets again after a partition has lost records. Consumers
- * keep their positions in memory, so they never ask for the offsets that `history.ts` moves back,
+ * keep their positions in memory, so they never ask for the offsets that `history.ts` rewinds,
  * and their next commit would overwrite the stored offset that reveals the loss.
  *
  * When a committed offset turns out to lie beyond the point where the log was truncated (the

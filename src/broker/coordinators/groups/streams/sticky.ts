@@ -1,7 +1,7 @@
 /**
  * The assignor of streams groups. It spreads the tasks evenly over the members, and keeps each task
  * where its state is, if possible. The running time is proportional to the number of tasks and
- * reported offsets, times the logarithm of the number of members.
+ * of the state-store offsets that members report, times the logarithm of the number of members.
  *
  * Rules: org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor, KIP-1071. Clients
  * do not depend on the exact result.
