@@ -1,4 +1,7 @@
-/** `openStore` of the embedded log. */
+/**
+ * `openStore`, which opens a store (tables with transactions) on an embedded log in a directory,
+ * for writing or read-only. Also declares its options and its public type.
+ */
 import { LogError, META_PROPERTIES } from '#storage/log'
 import {
   checkOptions,

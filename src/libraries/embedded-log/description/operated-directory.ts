@@ -1,3 +1,7 @@
+/**
+ * Opens an embedded log's directory for an operator's command that trims the log or removes a named
+ * reader, without the program that writes the log.
+ */
 import { present } from '#foundation/base'
 import { LogError } from '#storage/log'
 import type { LogEvent, LogIo } from '#libraries/state-machine'

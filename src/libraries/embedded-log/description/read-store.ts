@@ -1,3 +1,4 @@
+/** Loads a store's rows from an embedded log's directory, for inspection without its program. */
 import type { LogIo } from '#libraries/state-machine'
 import { loadStore } from '#libraries/store/description'
 import type { LoadLimits, StoreContents } from '#libraries/store/description'

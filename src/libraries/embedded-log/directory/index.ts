@@ -1,4 +1,7 @@
-/** What other modules need of an embedded log's directory, to back it up, restore it or move it. */
+/**
+ * Exports the file names, file formats and internal functions that other modules need to back up,
+ * restore or move an embedded log's directory.
+ */
 export {
   BACKUP_STATE_FILE,
   BACKUP_TRUNCATION_MARKER_FILE,

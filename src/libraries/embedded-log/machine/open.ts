@@ -1,4 +1,8 @@
-/** `openStateMachine` and `checkStateMachine` of the embedded log. */
+/**
+ * Opens a state machine on an embedded log, for writing or read-only: loads its snapshot, replays
+ * the later changes and, if it may write, upgrades the log. `checkStateMachine` is a dry run of
+ * that, which writes nothing.
+ */
 import {
   AppliedState,
   defineMachine,
