@@ -1,5 +1,6 @@
 /**
- * The running backup of an embedded log. Implements {@link Backup}, which documents the members.
+ * `startBackup`, which continuously copies an open embedded log's durable records and snapshots to
+ * an archive in an object store. Implements {@link Backup}, which documents the members.
  */
 import { inMicrotask } from '#foundation/io'
 import type { ObjectStore, Timer } from '#foundation/io'

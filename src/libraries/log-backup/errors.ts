@@ -1,3 +1,4 @@
+/** Defines `BackupError`, and converts errors of the object store, archive, log and disk to it. */
 import { ObjectStoreError } from '#foundation/io'
 import type { StoreErrorCode } from '#foundation/io'
 import { ArchiveError } from '#storage/archive'

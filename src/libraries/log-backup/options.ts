@@ -1,6 +1,7 @@
 /**
- * The option names that each function of `highwater/log/backup` accepts. The functions that read an
- * archive also accept the options of `startBackup`, so that a program can pass one object to all.
+ * Rejects unknown options in calls of the functions of `highwater/log/backup`. The functions that
+ * read an archive also accept the options of `startBackup`, so that a program can pass one object
+ * to all.
  */
 import { optionsProblem } from '#foundation/base'
 import type { OptionNames } from '#foundation/base'

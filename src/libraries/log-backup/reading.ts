@@ -1,4 +1,7 @@
-/** Lists and verifies the archives of embedded logs. All functions reject with BackupError. */
+/**
+ * Lists the archives of embedded logs and their restore points, and verifies an archive. All
+ * functions reject with BackupError.
+ */
 import { nodeClock, nodeEntropy } from '#foundation/io'
 import type { ObjectStore } from '#foundation/io'
 import { snapshotOffsetOf } from '#libraries/embedded-log/directory'

@@ -1,6 +1,6 @@
 /**
- * Restores an embedded log's directory from a point. A marker file, which shows that the restore is
- * incomplete, is written first and removed last.
+ * Restores an embedded log's directory from a restore point in its archive. A marker file, which
+ * shows that the restore is incomplete, is written first and removed last.
  */
 import { randomUuid } from '#foundation/base'
 import { DirLock, HOLDER_FILE, writeDurably } from '#foundation/io'
