@@ -1,3 +1,4 @@
+/** Exports the queue's internals to other modules. The public entry point is `package/index.ts`. */
 export { declareQueue } from './admin/declaration.ts'
 export type { Declaration, DeclaredTopic } from './admin/declaration.ts'
 export { eraseQueue } from './admin/erase.ts'

@@ -1,6 +1,6 @@
 /**
- * The options and properties that code written for BullMQ, Bull or pg-boss uses, and what this
- * queue offers in their place.
+ * Error messages for code written for BullMQ, Bull or pg-boss: when it uses an option or a job
+ * property of those libraries, they say what this queue offers instead.
  */
 
 /** Their options, and ours of the same purpose. */

@@ -1,4 +1,7 @@
-/** What an administrator must declare for a queue whose programs may create nothing. */
+/**
+ * Lists the topics and group configs that an administrator must create in advance for a queue whose
+ * programs may not create them. Changes nothing in the cluster.
+ */
 import { errorCodes } from '#kafka/protocol'
 import { KafkaError, retry } from '#client'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,4 @@
-/** Finds out whether a queue has anything to do. */
+/** Checks whether a queue is idle: no job waits, runs or is due. */
 import type { ClusterClient } from '#client'
 import { unreadRecords } from '#client/admin'
 import { listStartAndEndOffsets, partitionsOf } from '#client/offsets'

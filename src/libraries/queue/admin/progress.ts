@@ -1,6 +1,6 @@
 /**
- * The totals from which the console computes a queue's rates. Throws QueueError and the client's
- * errors.
+ * Reads a queue's running totals of added and processed records, from which the console computes
+ * rates. Throws QueueError and the client's errors.
  */
 import { partitionName } from '#foundation/base'
 import { withRetries } from '#client'

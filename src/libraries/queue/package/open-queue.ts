@@ -1,4 +1,4 @@
-/** The public entry points. They run a queue with the real clock and network. */
+/** The public functions `openQueue` and `deleteQueue`, which use the real clock and network. */
 import { inMicrotask, withProcessKeptAlive } from '#foundation/io'
 import type { Clock } from '#foundation/io'
 import { CONNECTION_OPTIONS } from '#client/options'

@@ -1,7 +1,8 @@
 /**
- * Implements `result`. The id's row in the shared state says which job the id refers to, and
- * whether that job has ended. The history then has the handler's return value, because a worker
- * writes the history entry before it ends the row.
+ * Implements `Queue.result`, which waits for a job to end and gives its handler's return value. The
+ * id's row in the shared state says which job the id refers to, and whether that job has ended. The
+ * history then has the handler's return value, because a worker writes the history entry before it
+ * ends the row.
  */
 import { nextTurn } from '#foundation/io'
 import { withRetries } from '#client'

@@ -1,6 +1,7 @@
 /**
- * The commands of the shared state that read or change rows. Each job with a claim has one row
- * (rows.ts). The other commands are in machine.ts.
+ * Applies the commands of a queue's shared state (a replicated state machine) that read or change
+ * rows. Each job with a deduplication key (a claim) has one row, which holds its status (rows.ts).
+ * The other commands are in machine.ts.
  */
 import { present } from '#foundation/base'
 import * as common from './machine.ts'

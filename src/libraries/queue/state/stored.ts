@@ -1,6 +1,7 @@
 /**
- * The stored form of the shared state: its commands, positions and snapshots. Programs of several
- * releases share one log, so nothing that this file writes may change. No other file uses these names.
+ * Encodes and decodes the commands, positions and snapshots of a queue's shared state. Programs of
+ * several releases share one log, so nothing that this file writes may change. No other file uses
+ * the stored names below.
  *
  * | in the code | stored |
  * |---|---|

@@ -1,7 +1,7 @@
 /**
- * The summary: the figures of the shared state that are needed to count jobs. Workers append a
- * summary to the state's log soon after each change, so that other programs need not load the
- * state.
+ * Computes and reads the summary: the figures of the shared state that are needed to count jobs.
+ * Workers append a summary to the state's log soon after each change, so that other programs need
+ * not load the state.
  */
 import type { Clock } from '#foundation/io'
 import type { LogRecord, ReplicatedLog } from '#libraries/replicated-log/client'

@@ -1,7 +1,7 @@
 /**
- * The rules of version 1 of the shared state, which logs of Highwater 0.3 to 0.7 may still hold.
- * Version 1 has no rows, and keeps every claim in `dedupEntries` and `discards`. migration.ts
- * upgrades such a state to version 2.
+ * Applies the commands of version 1 of the queue's shared state, which logs of Highwater 0.3 to 0.7
+ * may still hold. Version 1 has no rows, and keeps every claim in `dedupEntries` and `discards`.
+ * migration.ts upgrades such a state to version 2.
  */
 import * as common from './machine.ts'
 import type { CommandFields, JobRef, QueueState, StartCommand, Verdict } from './machine.ts'

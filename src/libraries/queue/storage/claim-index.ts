@@ -1,7 +1,7 @@
 /**
- * Finds out whether the topics still hold a record of a job with a claim. A search reads only until
- * it has found the job. Each record is read at most once per leader epoch, because within one epoch
- * a log can lose records only at its start.
+ * Finds out whether the topics still hold a record of a job with a deduplication key (a claim). A
+ * search reads only until it has found the job. Each record is read at most once per leader epoch,
+ * because within one epoch a log can lose records only at its start.
  */
 import { crc32c, partitionName } from '#foundation/base'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,7 @@
-/** The settings of a queue's share group, and the dead letters that brokers write for it. */
+/**
+ * Checks and sets the configs of a queue's share group, and enables the dead letters that brokers
+ * write for records at the delivery limit.
+ */
 import { UNREGISTERED_CONTROLLER_TEXT } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import type { NodeConnection } from '#kafka/rpc'

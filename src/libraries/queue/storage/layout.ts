@@ -1,4 +1,7 @@
-/** A queue's topics and groups. `foundation/base/job-queues.ts` defines their names, on which other tools rely. */
+/**
+ * Derives the names of a queue's topics and groups from the queue's name, and finds the queues in a
+ * list of topics. `foundation/base/job-queues.ts` defines the names, on which other tools rely.
+ */
 import { DEAD_PREFIX, DELAYED_SUFFIX, queueTopicsByRole, topicsOfQueue } from '#foundation/base'
 import { QueueError } from '../errors.ts'
 

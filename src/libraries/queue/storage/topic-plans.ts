@@ -1,4 +1,7 @@
-/** The partitions and settings of a queue's topics, and their creation under a cluster's policy. */
+/**
+ * Chooses the partition counts, replication and configs of a queue's topics, and creates a topic
+ * under the cluster's policy.
+ */
 import { NO_RETENTION } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import { checkError } from '#client'

@@ -1,5 +1,6 @@
 /**
- * Turns what user code has thrown into text. That can be any value, even one whose getters throw.
+ * Turns what user code has thrown into text, and recognizes FinalError and RetryError. The thrown
+ * value can be anything, even an object whose getters throw.
  */
 import type { JobFailure } from '../storage/job-record.ts'
 
