@@ -1,4 +1,4 @@
-/** The options that the calls of an open log know. */
+/** The names of the options that the methods of an open replicated log accept. */
 import type { OptionNames } from '#libraries/state-machine'
 import type { IterateOptions, ReadOptions, SaveSnapshotOptions, TailOptions } from './api.ts'
 

@@ -1,4 +1,7 @@
-/** Replays into a scratch state: for `checkStateMachine`, and to compare with instances that have closed. */
+/**
+ * Replays a replicated log into a temporary state: for the dry run `checkStateMachine`, and to
+ * compare that state with the fingerprints (state checksums) that closed instances have stored.
+ */
 import type { ClusterClient } from '#client'
 import {
   AppliedState,

@@ -1,4 +1,8 @@
-/** `erase` of a replicated log and of its state machine. The README says why it loses nothing. */
+/**
+ * Implements `erase`, which removes a replicated log's deleted records from the brokers' disks. For
+ * a state machine, it first takes a snapshot and deletes all earlier changes and snapshots. The
+ * README says why that loses nothing.
+ */
 import { assert } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import { LogError } from '#storage/log'

@@ -1,4 +1,7 @@
-/** Turns the client's errors into LogErrors, and lets a signal end a call. */
+/**
+ * Converts the Kafka client's errors to LogErrors, and classifies them, for example as retriable.
+ * Also re-exports the helpers for aborted calls and failed commits.
+ */
 import { AssertionError } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import { RpcError } from '#kafka/rpc'

@@ -1,4 +1,7 @@
-/** Feeds a machine the committed batches of its log, through any outage, until the machine stops. */
+/**
+ * Reads a replicated log's committed batches and passes them to its state machine. It retries
+ * through any outage, until the machine stops.
+ */
 import { LogError } from '#storage/log'
 import type { MachineStatus } from '#libraries/state-machine'
 import type { Log } from './api.ts'

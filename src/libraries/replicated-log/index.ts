@@ -1,3 +1,7 @@
+/**
+ * Exports the replicated log's internals to other modules, including the moves to and from a
+ * directory. The public entry point is `package/index.ts`.
+ */
 export { ReplicatedLog } from './log.ts'
 export {
   cancelMoveToCluster,

@@ -1,4 +1,7 @@
-/** Implements {@link Log}, where the members are documented. */
+/**
+ * The replicated log, a write-ahead log in a cluster's topics: implements the public interface
+ * {@link Log}, which documents the members.
+ */
 import type { Uuid } from '#foundation/base'
 import { CoalescingTask, LogError } from '#storage/log'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,4 @@
-/** Puts a store (`src/libraries/store`) on a replicated state machine. */
+/** Opens a store (`src/libraries/store`) on a replicated state machine in a cluster. */
 import { LogError } from '#storage/log'
 import { nullOnError } from '#client'
 import type { ClusterClient } from '#client'

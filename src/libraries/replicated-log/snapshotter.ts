@@ -1,5 +1,6 @@
 /**
- * When a state machine takes snapshots, which instance stores them, and how instances are compared.
+ * Decides when a replicated state machine takes a snapshot and which instance stores it, and
+ * detects instances whose states have diverged.
  *
  * All instances encode their state at the same offsets. The instance whose change made the snapshot
  * due stores it. The other instances compare their state with that snapshot. If no snapshot

@@ -1,5 +1,6 @@
 /**
- * Implements {@link StateMachine}, where the members are documented.
+ * A state machine on a replicated log: implements the public interface {@link StateMachine}, which
+ * documents the members.
  *
  * The state changes only by what the reader returns, also for this instance's own commits. So every
  * instance applies the same changes in the same order, and only committed ones.

@@ -1,6 +1,6 @@
 /**
- * What a state machine whose rules come with Highwater may do beyond the public API. The job queue's
- * shared state is such a machine, and uses no other private API.
+ * The private API of the replicated log for state machines that are part of Highwater. The job
+ * queue's shared state is such a machine, and uses no other private API.
  */
 import {
   ANY_OFFSET,

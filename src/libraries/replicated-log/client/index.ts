@@ -1,4 +1,7 @@
-/** The log and the machine without the moves, which need the embedded log's engine. */
+/**
+ * Exports the replicated log and its state machine without the code that moves a log to or from a
+ * directory, because that code needs the embedded log's storage engine.
+ */
 export type { LogError } from '#storage/log'
 export type { LogRecord } from '#libraries/state-machine'
 export type { LogSettings } from '../api.ts'

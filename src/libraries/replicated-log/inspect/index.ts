@@ -1,4 +1,7 @@
-/** Replicated logs as the commands, the doctor and the console see them. */
+/**
+ * Exports the functions with which the command line, the doctor and the console list, describe,
+ * trim and delete replicated logs.
+ */
 export type { ChangeRow, LogDescription } from '#libraries/state-machine/description'
 export { deleteLog, describeLog, findLog, listLogs, sizesOf, statusesOf } from './logs.ts'
 export type { LogStatus } from './logs.ts'

@@ -1,4 +1,7 @@
-/** What a move does to the directory, and to the log in the cluster. */
+/**
+ * Adapts an embedded log and a replicated log to `Side`, the interface through which a move copies
+ * one to the other. Also stops the commits to the cluster's log, and sets its batch size limit.
+ */
 import { errorCodes } from '#kafka/protocol'
 import { LogError } from '#storage/log'
 import { KafkaError } from '#client'

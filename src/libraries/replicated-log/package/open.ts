@@ -1,4 +1,7 @@
-/** Puts a replicated log on the real clock and network of the program that opens it. */
+/**
+ * The public functions of `highwater/log/replicated`: `openLog`, `openStateMachine`,
+ * `checkStateMachine` and `openStore`. They use the real clock and network.
+ */
 import { inMicrotask, nodeClientIo, withProcessKeptAlive } from '#foundation/io'
 import { LogError } from '#storage/log'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,4 @@
-/** Checks what a program passes. */
+/** Validates the name and options with which a program opens a replicated log, machine or store. */
 import { LogError } from '#storage/log'
 import { CONNECTION_OPTIONS, ofType, integerBetween } from '#client/options'
 import type { Rule, Rules } from '#client/options'

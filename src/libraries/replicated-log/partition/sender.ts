@@ -1,5 +1,6 @@
 /**
- * Stores one batch at a time, exactly once, through lost answers and changes of the leader.
+ * Sends one batch at a time to a partition's leader, and retries so that the batch is stored
+ * exactly once despite lost responses and leader changes.
  *
  * - A plain batch comes from an idempotent producer: the leader knows a retry by its sequence number,
  *   and answers with the first offset. That holds only while the first copy is not trimmed.

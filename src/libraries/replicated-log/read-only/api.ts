@@ -1,4 +1,4 @@
-/** The public types for `readOnly` on a cluster. */
+/** The public types of a replicated log or state machine that is opened with `readOnly`. */
 import type { ConnectionOptions } from '#client/options'
 import type {
   MachineHistory,

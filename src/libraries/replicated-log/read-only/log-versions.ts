@@ -1,4 +1,7 @@
-/** Tells which of a log's records are changes, and of which version. That needs no rules and no state. */
+/**
+ * Tracks a state machine log's upgrades, to tell which records are changes and of which version,
+ * and decodes those changes. It needs neither the program's `apply` nor the state.
+ */
 import { assert } from '#foundation/base'
 import { LogError } from '#storage/log'
 import { splitSnapshot, upgradeOf, versionAt, versionOf } from '#libraries/state-machine'

@@ -1,6 +1,7 @@
 /**
- * Implements {@link ReadOnlyStateMachine}, where the members are documented, and without rules
- * `ReadOnlyHistory`. It has none of the parts that store snapshots, upgrades, fingerprints or stops.
+ * Follows a replicated state machine read-only. Implements {@link ReadOnlyStateMachine}, which
+ * documents the members, and `ReadOnlyHistory` for a program that passes no `apply`. It has no code
+ * that stores snapshots, upgrades, fingerprints or the reason for a stop.
  */
 import { LogError } from '#storage/log'
 import type { ClusterClient } from '#client'

@@ -1,7 +1,7 @@
 /**
- * An instance without permission to commit must not store snapshots or other claims about the
- * state. Brokers cannot enforce that: named readers need WRITE on `NAME.meta`, which also holds the
- * snapshots, fingerprints and stops.
+ * Checks whether the user has the WRITE ACL on a log's topic. An instance without it cannot commit,
+ * and must not store snapshots or other claims about the state. Brokers cannot enforce that: named
+ * readers need WRITE on `NAME.meta`, which also holds the snapshots, fingerprints and stops.
  */
 import { LogError } from '#storage/log'
 import type { TopicMetadata } from '#client'

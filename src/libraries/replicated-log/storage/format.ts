@@ -1,4 +1,8 @@
-/** The records of `NAME.meta`. They are a public promise: see the README. */
+/**
+ * Types and decoders of the JSON records in a log's topic `NAME.meta`: the header, the steps of a
+ * move, snapshot manifests, and the entries of named readers. Their format is a public promise: see
+ * the README.
+ */
 import type { Entry, LogRecord } from '#libraries/state-machine'
 
 /** A program refuses a log with a higher number. It ignores fields that it does not know. */

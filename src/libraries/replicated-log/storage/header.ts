@@ -1,4 +1,8 @@
-/** The partition that says where a log's offsets begin, and whether the log is in this cluster. */
+/**
+ * Reads and writes a log's header and the steps of its moves, in partition 0 of `NAME.meta`. They
+ * say at which offset the log begins, and whether it is in this cluster or has moved to a
+ * directory.
+ */
 import { LogError } from '#storage/log'
 import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'

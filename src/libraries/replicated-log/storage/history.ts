@@ -1,4 +1,7 @@
-/** Joins a log's snapshots and its retention, each of which needs the other on a full disk. */
+/**
+ * Creates a replicated log's `Snapshots` and `Retention` objects and connects them, because each
+ * needs the other to free space when a broker's disk is full.
+ */
 import { Retention } from '#libraries/state-machine'
 import type { LogEvent } from '#libraries/state-machine'
 import type { Partition } from '../partition/partition.ts'

@@ -1,4 +1,7 @@
-/** Opens what a log has in the cluster. */
+/**
+ * Opens a replicated log's storage in the cluster: sets up its two topics, reads or writes its
+ * header, and returns the objects that access its records, snapshots and named readers.
+ */
 import { inMicrotask } from '#foundation/io'
 import { LogError } from '#storage/log'
 import { askAhead, CONNECT_MS } from '#client'

@@ -1,7 +1,11 @@
 /**
- * Stores a replicated log's readers and the settings of its history in `NAME.meta`. The rare entries
- * follow the header, and stay for ever. A reader's progress lies among the manifests, and is trimmed
- * with them. If progress is lost, a reader repeats changes, but is never forgotten.
+ * Stores a replicated log's named readers and retention settings in the topic `NAME.meta`, and
+ * trims the log when `Retention` asks for it.
+ *
+ * The settings, and the creation, reset or removal of a reader, are appended to partition 0, which
+ * is never trimmed. A reader's frequent progress updates go to partition 2, and are trimmed with
+ * the snapshot manifests there. If progress is lost, a reader repeats changes, but is never
+ * forgotten.
  */
 import { sendListOffsets } from '#kafka/rpc'
 import { checkError } from '#client'

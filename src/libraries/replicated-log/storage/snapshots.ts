@@ -1,6 +1,7 @@
 /**
- * A log's snapshots in the cluster. Each is a series of chunks, and then a manifest. Any number of
- * instances may save, load and trim at once, without a lock: the README says why that is safe.
+ * Saves, loads and trims a replicated log's snapshots in the topic `NAME.meta`. Each is a series of
+ * chunks, and then a manifest. Any number of instances may save, load and trim at once, without a
+ * lock: the README says why that is safe.
  */
 import { assert, crc32c, inChunksOf, randomUuid } from '#foundation/base'
 import { LogError } from '#storage/log'

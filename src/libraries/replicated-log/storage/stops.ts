@@ -1,4 +1,7 @@
-/** Why a state machine's instances have stopped. These records lie among the manifests, and are trimmed with them. */
+/**
+ * Writes and reads the records that say why an instance of a state machine has stopped, or why its
+ * snapshots fail. They are in the partition of the snapshot manifests, and are trimmed with them.
+ */
 import { encodeStop, MachineStops } from '#foundation/base'
 import type { MachineStop } from '#foundation/base'
 import { hasCode } from '../errors.ts'

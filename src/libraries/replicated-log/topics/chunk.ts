@@ -1,4 +1,6 @@
-/** Checks what a leader has answered for one partition, and decodes its records when the store needs them. */
+/**
+ * Checks one partition of a Fetch response for a store's inbox, and decodes its records on demand.
+ */
 import { partitionName, present } from '#foundation/base'
 import { BATCH_HEADER_SIZE, offsetEndOf, readBatchHeader, RecordSlice } from '#kafka/records'
 import { checkError } from '#client'

@@ -1,4 +1,7 @@
-/** Gives a store the topics of its cluster, through Kafka's own APIs. `libraries/store/topics.ts` documents it. */
+/**
+ * Lets a store's inboxes read and its outboxes write the cluster's topics, through standard Kafka
+ * APIs. Implements `Topics`, which `libraries/store/topics.ts` documents.
+ */
 import { partitionName } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import type { Codec } from '#kafka/records'

@@ -1,4 +1,7 @@
-/** In the package, this file's import runs at the first call: see tools/lazy-store.ts. */
+/**
+ * Loads `ClusterTopics` on demand. The import below is static here, but in the published package it
+ * runs at the first call: see tools/lazy-store.ts.
+ */
 import { ClusterTopics } from './cluster-topics.ts'
 
 export function loadTopics(): Promise<typeof ClusterTopics> {

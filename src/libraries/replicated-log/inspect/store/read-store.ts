@@ -1,3 +1,4 @@
+/** Loads a store's rows from a cluster for inspection, and finds out which logs are stores. */
 import { slices } from '#foundation/base'
 import { LogError } from '#storage/log'
 import type { ClusterClient } from '#client'

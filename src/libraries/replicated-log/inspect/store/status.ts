@@ -1,4 +1,7 @@
-/** How full the stores of a cluster are, and what waits in them. No instance has to run. */
+/**
+ * Reads the size of a store in a cluster, and the backlog of its outboxes, timers and inboxes. No
+ * instance of the store has to run. `StoreWatch` caches the readings for callers that poll.
+ */
 import { Semaphore } from '#foundation/base'
 import type { ClusterClient } from '#client'
 import { isOverdue, readBacklog } from '#libraries/store/description'
