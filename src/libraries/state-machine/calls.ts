@@ -1,4 +1,7 @@
-/** The options and the errors that the calls of the embedded and the replicated machine share. */
+/**
+ * Helpers for the methods of the embedded and the replicated state machine: option names and
+ * checks, abort signals, and errors that say whether a failed commit may be stored.
+ */
 import type { OptionNames } from '#foundation/base'
 import { unlessAborted } from '#foundation/io'
 import { LogError } from '#storage/log'

@@ -1,4 +1,7 @@
-/** How the logs, the state machines and the stores refuse an option that they do not know. */
+/**
+ * Rejects unknown options for the logs, state machines and stores, and lists the tuning options
+ * that one kind of log uses and the other ignores.
+ */
 import { optionsProblem } from '#foundation/base'
 import { LogError } from '#storage/log'
 

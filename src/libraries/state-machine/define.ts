@@ -1,4 +1,7 @@
-/** Checks the options with which a program defines a state machine. */
+/**
+ * Validates the options with which a program defines a state machine, and builds its
+ * `MachineDefinition`.
+ */
 import { LogError } from '#storage/log'
 import { RECORD_DELETING_OPTIONS } from './contracts.ts'
 import type { MachineOptions } from './contracts.ts'

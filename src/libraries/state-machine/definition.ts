@@ -1,4 +1,7 @@
-/** A state machine's settings, and the rules of each of its versions. */
+/**
+ * `MachineDefinition` holds a state machine's settings, and looks up the code (`Rules`) for each of
+ * its versions. `defineBuiltIn` builds one for Highwater's own machines.
+ */
 import { LogError } from '#storage/log'
 import type { BuiltInMachine } from './built-in.ts'
 import type { MachineOptions } from './contracts.ts'

@@ -1,7 +1,7 @@
 /**
- * How a state machine's version is stored in its records and snapshots. This format is a public
- * promise. Records and snapshots of version 1 carry no version: they consist only of the bytes that
- * the program's formats produce.
+ * Encodes and decodes the version information in a state machine's change records, upgrade records
+ * and snapshots. This format is a public promise. Records and snapshots of version 1 carry no
+ * version: they consist only of the bytes that the program's formats produce.
  */
 import type { RecordDraft } from '#kafka/records'
 import { LogError } from '#storage/log'

@@ -1,4 +1,4 @@
-/** What the embedded and the replicated log share. See README.md. */
+/** Exports the code and types that the embedded and the replicated log share. See README.md. */
 export { AppliedState, NOT_APPLIED } from './applied-state.ts'
 export type {
   BuiltInMachine,

@@ -1,6 +1,6 @@
 /**
- * The state that a read-only program sees. Such a program never upgrades the log. So while its
- * version is newer than the log's, it gets a migrated copy of the state.
+ * Computes the state that a read-only program sees. Such a program never upgrades the log. So while
+ * its version is newer than the log's, it gets a migrated copy of the state.
  */
 import type { AppliedState } from './applied-state.ts'
 
