@@ -1,9 +1,10 @@
 /**
- * The remembered answers, by the hashes of their ids, and when they expire.
+ * Remembers each transaction's answer (its result or refusal) under the hash of its id, so that a
+ * retry gets the same answer, and expires the ids after `keepIdsMs`.
  *
- * No date is compared. The store has a time of its own, which only records advance (`stopwatch.ts`).
- * An id gets its deadline at the first advance that is not before its own record, so it is never
- * charged for time that had passed before it was stored.
+ * No date is compared. The store has a time of its own, which only records advance
+ * (`stopwatch.ts`). An id gets its deadline at the first advance that is not before its own record,
+ * so it is never charged for time that had passed before it was stored.
  */
 import { Entry } from './pages/entry.ts'
 import { HashedPages } from './pages/hashed-pages.ts'

@@ -1,4 +1,7 @@
-/** One call of `transact`, from its arguments to its answer. */
+/**
+ * Represents one pending call of `transact`: validates its options, runs its function in the
+ * caller's async context, and settles its promise.
+ */
 import type { AsyncResource } from 'node:async_hooks'
 import { aborted, checkOptions, ofCommit } from '#libraries/state-machine'
 import type { OptionNames } from '#libraries/state-machine'

@@ -1,4 +1,7 @@
-/** Reads the entries of a snapshot's line as bytes. A string for each would double the time to open. */
+/**
+ * Parses one JSON line of a store's snapshot into keys and values, as bytes. Making a string of
+ * each would double the time to open the store.
+ */
 import { plainBytesOf } from './chunk-writer.ts'
 import type { Owner } from './chunk-writer.ts'
 import { Entry } from './pages/entry.ts'

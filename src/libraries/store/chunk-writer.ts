@@ -1,6 +1,7 @@
 /**
- * Writes the entries of pages as the lines of a snapshot, without making a string of any. The bytes
- * are those that `JSON.stringify` gives for `{ ...owner, keys, values }`.
+ * Writes the keys and values in a store's memory pages as the JSON lines of a snapshot, without
+ * making a string of each. The bytes are those that `JSON.stringify` gives for `{ ...owner, keys,
+ * values }`.
  */
 import { Entry, Scratch } from './pages/entry.ts'
 import type { Memory } from './pages/memory.ts'

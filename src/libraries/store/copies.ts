@@ -1,7 +1,7 @@
 /**
- * The values that one transaction has read. Each is the function's own copy, which it may change and
- * then set. A change that is never set would be lost while the transaction's other writes are stored,
- * so it fails the transaction.
+ * Detects a transaction that modifies a value it has read, but never writes it back with `set`.
+ * Each value is the function's own copy. A change that is never set would be lost while the
+ * transaction's other writes are stored, so it fails the transaction.
  */
 import { invalid } from './errors.ts'
 

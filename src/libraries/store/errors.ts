@@ -1,3 +1,4 @@
+/** Defines `TransactionError`, and helpers that create, classify and describe a store's errors. */
 import { LogError } from '#storage/log'
 import { nodeUtil } from '#libraries/state-machine'
 

@@ -1,4 +1,7 @@
-/** A store's records, hashes and positions. docs/internals/store-format.md makes them a public promise. */
+/**
+ * Encodes and decodes a store's log records, and computes the hashes of transaction ids and the
+ * positions of transactions. docs/internals/store-format.md makes these formats a public promise.
+ */
 import { canonicalTextOf } from './values.ts'
 
 /** The versions of the format, as the log names them. The first is only read. Higher ones are reserved. */

@@ -1,4 +1,7 @@
-/** Programs give and get headers by name. Records and envelopes have them as a list. */
+/**
+ * Validates message headers, and converts them between the object by name that programs use and the
+ * list that Kafka records and stored messages have.
+ */
 import { isRootPrototype } from '#foundation/base'
 import type { InboxRecord } from './contracts.ts'
 import { invalid } from './errors.ts'

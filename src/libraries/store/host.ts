@@ -1,4 +1,7 @@
-/** What a store needs from the embedded or the replicated log, and the rules that it gives them. */
+/**
+ * The interfaces through which a store uses the embedded or the replicated log, and `rulesOf`,
+ * which defines the store as a built-in state machine for either log.
+ */
 import { LogError } from '#storage/log'
 import type {
   AnyStateMachine,

@@ -1,4 +1,4 @@
-/** What the embedded and the replicated log need to open a store. See README.md. */
+/** Exports what the embedded and the replicated log need to open a store. See README.md. */
 export type {
   AnyStore,
   CountOptions,

@@ -1,4 +1,4 @@
-/** Calls a function whenever the store has changed, a time has come, or something wakes it. */
+/** A background loop that calls a function when the store changes, a timer fires or it is woken. */
 import { nextTurn, Wakeup } from '#foundation/io'
 import { LogError } from '#storage/log'
 import type { StoreContext } from './host.ts'

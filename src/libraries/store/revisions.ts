@@ -1,5 +1,6 @@
 /**
- * Tells which of a store's records count.
+ * Optimistic concurrency control for a store's log: decides which records take effect ("count"),
+ * and which have lost a race with another writer's record.
  *
  * A record names the revision on which it was decided: the offset of the last record that had counted.
  * Only the first record that names a revision counts, and its offset is the next revision. Records of

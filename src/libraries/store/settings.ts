@@ -1,4 +1,4 @@
-/** Checks the options that a store has on either log. */
+/** Validates the options that the embedded and the replicated store share, and the subscribers. */
 import { READER_NAME } from '#libraries/state-machine'
 import type { OptionNames } from '#libraries/state-machine'
 import type { StoreSettings, Subscriber } from './contracts.ts'

@@ -1,6 +1,7 @@
 /**
- * A store's snapshot is lines of JSON: a head, and then chunks of rows and of answers. So no string
- * grows with the store. Equal states give equal bytes. See docs/internals/store-format.md.
+ * Encodes and decodes a store's snapshots. A snapshot is lines of JSON: a head, and then chunks of
+ * rows and of answers. So no string grows with the store. Equal states give equal bytes. See
+ * docs/internals/store-format.md.
  */
 import { assert } from '#foundation/base'
 import type { FrozenState, StateDecoder } from '#libraries/state-machine'

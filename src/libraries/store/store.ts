@@ -1,4 +1,7 @@
-/** Implements {@link AnyStore}, where the members are documented, on either log. */
+/**
+ * An open store, on an embedded or a replicated log: implements the public interface
+ * {@link AnyStore}, which documents the members.
+ */
 import { inMicrotask, within } from '#foundation/io'
 import type { LogError } from '#storage/log'
 import {

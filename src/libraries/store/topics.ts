@@ -1,4 +1,7 @@
-/** What a store on a cluster needs of that cluster's topics. `libraries/replicated-log/topics` supplies it. */
+/**
+ * The interfaces through which a store's inboxes read and its outboxes write a cluster's topics.
+ * `libraries/replicated-log/topics` implements them.
+ */
 import type { InboxRecord } from './contracts.ts'
 import type { Headers } from './headers.ts'
 

@@ -1,4 +1,7 @@
-/** Carries a trace from a record through a transaction into a message. See docs/guides/opentelemetry.md. */
+/**
+ * Creates the OpenTelemetry spans that carry a trace from a consumed record, through its
+ * transaction, into the headers of the messages that it sends. See docs/guides/opentelemetry.md.
+ */
 import { errorAttributes, hostInstrumentation } from '#foundation/io'
 import type { Headers } from './headers.ts'
 

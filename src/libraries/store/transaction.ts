@@ -1,4 +1,7 @@
-/** Implements {@link Transaction}: one run of a function, on the state and the pending writes. */
+/**
+ * Implements {@link Transaction}, the `tx` that a transaction's function gets. It reads the store's
+ * state and the pending writes, and collects the writes of one run of the function.
+ */
 import { manualPage } from '#foundation/base'
 import { hostInstrumentation } from '#foundation/io'
 import { LogError } from '#storage/log'

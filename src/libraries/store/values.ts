@@ -1,4 +1,7 @@
-/** Checks a program's values. A store keeps each as JSON text, so whoever reads one gets a copy of their own. */
+/**
+ * Validates the values, times and topic names that a program passes to a store, and encodes values
+ * as JSON. A store keeps each value as JSON text, so each reader gets its own copy.
+ */
 import { lostByJson } from '#foundation/base'
 import { invalid } from './errors.ts'
 

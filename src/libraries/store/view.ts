@@ -1,4 +1,7 @@
-/** Implements {@link StoreView}, and runs the functions that get one. */
+/**
+ * Implements {@link StoreView}, the read access to a store's tables (`get`, `list`, `count`), and
+ * runs the program's functions that get such a view.
+ */
 import { checkOptions } from '#libraries/state-machine'
 import type { OptionNames } from '#libraries/state-machine'
 import type { ClearOptions, CountOptions, ListOptions, Row, StoreView } from './contracts.ts'

@@ -1,4 +1,7 @@
-/** Reads how full a store is and what waits in it, with little memory whatever its size. */
+/**
+ * Reads a store's size and the backlog of its outboxes, timers and inboxes from its snapshot and
+ * log, with little memory whatever the store's size.
+ */
 import { inChunksOf } from '#foundation/base'
 import { TimeSlice } from '#foundation/io'
 import { LogError } from '#storage/log'

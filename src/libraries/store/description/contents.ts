@@ -1,4 +1,7 @@
-/** The tables and outboxes of a store that was loaded without its program. They do not change. */
+/**
+ * Summarizes and reads the tables and outboxes of a store that was loaded for inspection, without
+ * its program. The loaded contents do not change.
+ */
 import type { ListOptions } from '../contracts.ts'
 import { inboxTable, parsePosition } from '../inbox/format.ts'
 import type { Position } from '../inbox/format.ts'

@@ -1,4 +1,7 @@
-/** What the commands, the console and the metrics show of a store. No library loads this. */
+/**
+ * Exports the functions with which the command line, the console and the metrics inspect a store.
+ * The libraries that programs import do not load this code.
+ */
 export { readBacklog } from './backlog.ts'
 export type { RowRange, ShownRow, StoreContents, StoreSummary } from './contents.ts'
 export { loadStore } from './load.ts'

@@ -1,4 +1,7 @@
-/** Loads a store from either log by the store's own rules. It writes nothing, and needs no table's name. */
+/**
+ * Loads a store's rows from an embedded or a replicated log for inspection, by replaying the
+ * records after its snapshot. It writes nothing, and does not need the program's table names.
+ */
 import { formatSize } from '#foundation/base'
 import type { Clock } from '#foundation/io'
 import { LogError } from '#storage/log'

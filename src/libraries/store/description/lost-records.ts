@@ -1,4 +1,7 @@
-/** Finds the records of a store that have lost their race. It loads no row: see `../revisions.ts`. */
+/**
+ * Finds the records in a store's log that had no effect, because a concurrent writer's record came
+ * first (`../revisions.ts`). It loads no row.
+ */
 import { parseObject, splitSnapshot } from '#libraries/state-machine'
 import type { RecordSource } from '#libraries/state-machine/description'
 import { STORE_VERSIONS } from '../format.ts'

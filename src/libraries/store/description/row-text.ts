@@ -1,4 +1,4 @@
-/** How the commands and the console write a key or a value for people. */
+/** Quotes row keys and shortens texts, for display by the command line and the console. */
 
 const PLAIN_KEY = /^(?!-$)[^\s"\\\p{C}]+$/u
 

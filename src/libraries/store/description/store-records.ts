@@ -1,4 +1,7 @@
-/** Says what a store's records do. Their JSON begins with hashes, which tell a person nothing. */
+/**
+ * Recognizes a store's log records, and describes their transactions as readable lines. The raw
+ * JSON begins with hashes, which tell a person nothing.
+ */
 import { isoTime } from '#foundation/base'
 import { parseObject, upgradeOf, versionOf } from '#libraries/state-machine'
 import type { LogRecord } from '#libraries/state-machine'

@@ -1,4 +1,7 @@
-/** What waits in a store's outboxes, timers and inboxes. The commands, the console and the metrics all count it here. */
+/**
+ * Counts and describes the backlog of a store's outboxes, timers and inboxes, with their errors.
+ * The command line, the console and the metrics all use this count.
+ */
 import { counted, isoTime } from '#foundation/base'
 import { ERRORS_TABLE } from '../format.ts'
 import type { StoredError } from '../format.ts'

@@ -1,5 +1,6 @@
 /**
- * Applies many records and timers in one transaction, and finds the one that fails.
+ * Runs the handlers of many inbox records and timers in one transaction, and isolates the record or
+ * timer that fails.
  *
  * A failure is attributed to a record or a timer only if that was the only one in its transaction.
  * Otherwise the next transaction takes fewer: those before the function that has thrown, or else

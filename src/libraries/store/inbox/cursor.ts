@@ -1,6 +1,7 @@
 /**
- * One partition of an inbox in one instance: its stored position, and what has been fetched beyond it.
- * The fetched records are numbered from 0, and are decoded when somebody asks for them.
+ * Tracks an instance's reading of one partition of an inbox: the stored position, and a buffer of
+ * the records fetched beyond it. The fetched records are numbered from 0, and are decoded when
+ * somebody asks for them.
  */
 import { present } from '#foundation/base'
 import type { Chunk, Fetched, FetchedRecord, TopicPosition, Slice } from '../topics.ts'

@@ -1,4 +1,7 @@
-/** How the positions of inboxes are stored. See docs/internals/store-format.md. */
+/**
+ * Names the tables that hold the read positions of inboxes, and encodes and parses those positions.
+ * See docs/internals/store-format.md.
+ */
 import type { FetchedRecord, TopicPosition } from '../topics.ts'
 
 /** A seek with `ids: 'new'` has added a random salt to the ids that derive from these offsets. */

@@ -1,6 +1,6 @@
 /**
- * One topic in one instance: its partitions and their leaders, a cursor for each, and what to do if a
- * leader's answer does not continue a cursor.
+ * Tracks the topic that one inbox consumes, in one instance: refreshes its partitions and leaders,
+ * keeps a cursor for each partition, and handles a fetch response that does not continue a cursor.
  */
 import { retryDelayMs } from '#foundation/base'
 import { messageOfThrown } from '../errors.ts'

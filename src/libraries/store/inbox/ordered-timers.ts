@@ -1,4 +1,7 @@
-/** Finds the first timer of the order, in the rows of all outboxes. One run of a transaction uses one of these. */
+/**
+ * Finds the earliest due timer among those that are merged with the inboxes' records in time order
+ * (`merge.ts`), across all outboxes. Each run of a transaction uses its own `OrderedTimers`.
+ */
 import { dueMsOf, isOrderedTimer, timersTable } from '../outbox/format.ts'
 import type { Entries } from '../view.ts'
 

@@ -1,4 +1,6 @@
-/** Sets the positions of an inbox: the first ones, and those that `seek` asks for. */
+/**
+ * Stores an inbox's read positions in its topic: the initial ones, and those that `seek` asks for.
+ */
 import { LogError } from '#storage/log'
 import { checkOptions } from '#libraries/state-machine'
 import type { InboxPosition, SeekOptions } from '../contracts.ts'

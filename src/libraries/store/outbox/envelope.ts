@@ -1,4 +1,7 @@
-/** A message's value with its key and headers, as JSON. See docs/internals/store-format.md. */
+/**
+ * Encodes and decodes envelopes: the JSON in which an outbox stores a message's value with its key
+ * and headers. See docs/internals/store-format.md.
+ */
 import type { Headers } from '../headers.ts'
 import type { OutgoingRecord } from '../topics.ts'
 

@@ -1,7 +1,7 @@
 /**
- * How outboxes are stored: as ordinary rows, so that snapshots and backups need not know them.
- * Their tables have a ':' in the name, which an application's table cannot have. See
- * docs/internals/store-format.md.
+ * Table names, row keys and message ids of outboxes and timers. Outboxes are stored as ordinary
+ * rows, so that snapshots and backups need not know them. Their tables have a ':' in the name,
+ * which an application's table cannot have. See docs/internals/store-format.md.
  */
 import { sha256 } from '../format.ts'
 

@@ -1,4 +1,7 @@
-/** Reads the two tables of an outbox as one, in which each row is an envelope. */
+/**
+ * Reads an outbox's waiting messages in order. It merges the outbox's two tables, of plain values
+ * and of envelopes (values with a key or headers), and returns each row as an envelope.
+ */
 import type { OutboxMessage } from '../contracts.ts'
 import { headersByName } from '../headers.ts'
 import type { StoreState } from '../state.ts'

@@ -1,4 +1,7 @@
-/** The outboxes and inboxes of one open store: it checks their names, starts and ends what serves them, and discards. */
+/**
+ * Manages the outboxes and inboxes of one open store: checks their names, creates their leases,
+ * starts and stops their background work, and discards a message on request.
+ */
 import { present } from '#foundation/base'
 import type { Timer } from '#foundation/io'
 import { withProcessKeptAlive } from '#foundation/io'

@@ -1,4 +1,7 @@
-/** Writes the messages and timers of one run of a transaction. */
+/**
+ * Implements sending inside a transaction: writes outbox messages and timers as rows, and cancels
+ * or fires timers. It delivers nothing.
+ */
 import { LogError } from '#storage/log'
 import { checkOptions } from '#libraries/state-machine'
 import type { OptionNames } from '#libraries/state-machine'

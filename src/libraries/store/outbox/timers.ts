@@ -1,6 +1,7 @@
 /**
- * Moves the timed messages of one outbox into it when they are due. In an instance whose inboxes have an
- * order, it leaves the timers of that order to `inbox/merge.ts`.
+ * Moves the timed messages (timers) of one outbox into it when they are due, on a cluster by a
+ * broker's clock. It leaves to `inbox/merge.ts` the timers that this instance merges with its
+ * inboxes' records in time order.
  */
 import { retryDelayMs } from '#foundation/base'
 import { hasCode, messageOfThrown } from '../errors.ts'

@@ -1,4 +1,7 @@
-/** Gives a store's freed memory back in short steps, so that this neither pauses nor waits for writes. */
+/**
+ * Frees a store's abandoned pages and compacts its memory in short steps, so that this neither
+ * blocks the event loop for long nor has to wait for further writes.
+ */
 import type { Memory } from './memory.ts'
 import { Page } from './page.ts'
 

@@ -1,8 +1,10 @@
 /**
- * A key and its value as bytes, on their way into a page or out of it.
+ * Encodes, decodes and compares a key and its value in the byte form that a store's memory pages
+ * hold. Also has a reusable scratch buffer.
  *
- * The value is UTF-8. The key is CESU-8, which encodes each UTF-16 code unit by itself. So the bytes
- * of keys sort as JavaScript's strings do, and a lone surrogate stays what it is.
+ * The value is UTF-8. The key is CESU-8, which encodes each UTF-16 code unit by itself. So the
+ * bytes of keys sort as JavaScript's strings do, and a lone surrogate survives encoding and
+ * decoding.
  */
 import { newSlab } from './pool.ts'
 import type { Slab } from './pool.ts'

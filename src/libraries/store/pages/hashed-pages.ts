@@ -1,6 +1,6 @@
 /**
- * Entries that are found by a hash of their key. They lie in lists of pages, in the order in which they
- * were added, and leave only with their whole list.
+ * A hash index over key-value entries in memory pages. The entries are kept in lists of pages, in
+ * the order in which they were added, and are removed only by dropping a whole list.
  *
  * Dropping a list does not touch the index. Its slots name a page by a number that no later page gets,
  * so the slots of dropped pages match nothing, and are removed when their part of the index is

@@ -1,6 +1,6 @@
 /**
- * The first bytes of the first key of each page of a table, by the page's id. A search for a page
- * reads these, which lie close together, and visits a page only if they do not decide.
+ * Caches the first bytes of the first key of each page of a table, by the page's id. A search for a
+ * page reads these, which lie close together, and visits a page only if they do not decide.
  */
 import type { Entry } from './entry.ts'
 import { IntList } from './int-list.ts'
