@@ -1,4 +1,7 @@
-/** What `config set`, `config delete` and `topic alter` have in common. */
+/**
+ * Applies a configuration change for `config set`, `config delete` and `topic alter`: validates it,
+ * asks for confirmation if it would lose data, sends it, and prints the result.
+ */
 import { mayBeSecret } from '#kafka/metadata'
 import type { ClusterClient } from '#client'
 import { alterConfigs, configLosses, targetText } from '#client/admin'

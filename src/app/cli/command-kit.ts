@@ -1,4 +1,7 @@
-/** Shared parts of the commands: options, argument parsers, the client and printing. */
+/**
+ * Helpers that most commands use: they add the common options, parse arguments, open and close the
+ * cluster client, and print results and notes.
+ */
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { isoTime } from '#foundation/base'

@@ -1,4 +1,7 @@
-/** The port options of `start`. */
+/**
+ * Parses the port options of `start`, and turns `--kafka-port` and `--http-port` into the listener
+ * settings of a single node.
+ */
 import { BrokerSettings } from '#kafka/metadata'
 import type { PropertySource } from '#app/node'
 import { UsageError } from './failure.ts'

@@ -1,6 +1,7 @@
 /**
- * Which cluster a command talks to. Contexts are named in `.highwater.json`, found from the working
- * directory upward to the repository's root, and in `~/.config/highwater/config.json`:
+ * Chooses the cluster that a command talks to, from its options, the environment and the contexts,
+ * and parses and formats context files. Contexts are named in `.highwater.json`, found from the
+ * working directory upward to the repository's root, and in `~/.config/highwater/config.json`:
  *
  *     { "current": "dev", "contexts": { "dev": { "bootstrap": "127.0.0.1:9092" } } }
  */

@@ -1,6 +1,6 @@
 /**
- * Helpers for the commands whose argument is a replicated log's name or an embedded log's
- * directory.
+ * Tells whether a command's argument is a replicated log's name or an embedded log's directory.
+ * Also parses an offset argument, and refuses to change another user's embedded log as root.
  */
 import { existsSync, statSync } from 'node:fs'
 import { resolve, sep } from 'node:path'

@@ -1,5 +1,6 @@
 /**
- * Advice for an operator who decommissions a broker, on matters other than the broker's replicas.
+ * Gathers warnings for an operator who decommissions a broker: it is also a quorum voter, too few
+ * brokers remain for a default replication factor, or other brokers are down.
  */
 import { nullOnError } from '#client'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,7 @@
-/** The batches of a segment or snapshot, read piece by piece. */
+/**
+ * Reads the record batches of a segment or snapshot file piece by piece, and reports trailing bytes
+ * that form no batch.
+ */
 import { BATCH_HEADER_SIZE, readBatchHeader, verifyBatch } from '#kafka/records'
 import type { BatchHeader, BatchProblem } from '#kafka/records'
 import type { ReadOnlyFile } from './read-only-file.ts'

@@ -1,4 +1,4 @@
-/** The small files beside a segment: offset, time and transaction index, producer snapshot. */
+/** Dumps the files beside a segment: offset, time and transaction index, and producer snapshot. */
 import { existsSync, readFileSync } from 'node:fs'
 import { crc32c, readInt64 } from '#foundation/base'
 import { BATCH_HEADER_SIZE, lastOffsetOf, readBatchHeader } from '#kafka/records'

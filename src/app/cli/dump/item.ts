@@ -1,4 +1,4 @@
-/** What `dump` prints: one line for each thing found in a file. */
+/** Defines an item, which is one line of the output of `dump`, and formats it as text or JSON. */
 import { plainJson } from '#client/decoding/internal'
 
 /** One line of output. Fields are printed in order, starting with `kind`. */

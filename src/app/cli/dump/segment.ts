@@ -1,4 +1,4 @@
-/** Segments and metadata snapshots: their batches, and the records in them. */
+/** Dumps the batches and records of a segment or metadata snapshot, or summarizes a segment. */
 import {
   codecOf,
   deleteHorizonOf,

@@ -1,4 +1,4 @@
-/** Files of a log directory that are text already: checkpoints, properties, JSON. */
+/** Dumps the text files of a log directory: checkpoints, properties and JSON. */
 import { readFileSync } from 'node:fs'
 import { getProperties } from 'properties-file'
 import { problem } from './item.ts'

@@ -1,4 +1,7 @@
-/** Says whether a cluster survives the loss of a machine, and what else its operator must know. Pure. */
+/**
+ * Works out for `cluster grow` whether a cluster survives the loss of a node or a machine, what
+ * prevents that, and which partitions will pause writes while they get more replicas. Pure.
+ */
 import { partitionName, someOf } from '#foundation/base'
 import { isLoopback } from '#foundation/io'
 import { formatAddress } from '#client'

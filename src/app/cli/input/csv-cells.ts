@@ -1,4 +1,4 @@
-/** Turns a cell into JSON of the type that a schema gives its column. Pure. */
+/** Turns a CSV cell into JSON of the type that a schema gives its column. Pure. */
 import { InputError } from '#foundation/base/text-files'
 import { isJson } from '#client/decoding'
 import type { FieldType } from '#client/decoding'

@@ -1,4 +1,7 @@
-/** Encodes the keys and values of the input, which are text, by a schema or as numbers. Pure. */
+/**
+ * Encodes the keys and values of the input of `produce`, which are text, by a schema or as numbers.
+ * Pure.
+ */
 import { decodeUtf8, InputError } from '#foundation/base/text-files'
 import type { ProducedRecord } from '#client'
 import type { Codec, Part } from '#client/decoding'

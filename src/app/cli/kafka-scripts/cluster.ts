@@ -1,4 +1,7 @@
-/** The scripts that health checks use to see whether a cluster is up. */
+/**
+ * Emulates the Kafka scripts with which health checks see whether a cluster is up: they wait for
+ * brokers (`cub kafka-ready`), or print the cluster id, the API versions or the quorum's status.
+ */
 import { apis, DescribeClusterRequest, DescribeClusterResponse } from '#kafka/protocol'
 import { highwaterApis } from '#kafka/protocol/extensions'
 import { checkError, formatAddress, isRetriable, retry, UnreachableError } from '#client'

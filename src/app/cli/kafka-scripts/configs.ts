@@ -1,4 +1,7 @@
-/** `kafka-configs`, for topics, groups, brokers, their loggers and SCRAM users. The output is that of ConfigCommand. */
+/**
+ * Emulates `kafka-configs` for topics, groups, brokers, their loggers and SCRAM users. The output
+ * is that of ConfigCommand.
+ */
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '#kafka/security/sasl'
 import { alterConfigs, configTarget, describeConfigs } from '#client/admin'
 import type { ConfigTarget, ConfigValue } from '#client/admin'

@@ -1,4 +1,7 @@
-/** `kafka-consumer-groups --reset-offsets`. The output of `--export` is that of ConsumerGroupCommand. */
+/**
+ * Emulates `kafka-consumer-groups --reset-offsets`. The output of `--export` is that of
+ * ConsumerGroupCommand.
+ */
 import { byTopic } from '#foundation/base'
 import type { ClusterClient, TopicSelection } from '#client'
 import { findGroup, groupOffsets } from '#client/admin'

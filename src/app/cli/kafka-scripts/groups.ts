@@ -1,4 +1,7 @@
-/** `kafka-consumer-groups`. The output of `--list` and `--describe` is that of ConsumerGroupCommand. */
+/**
+ * Emulates `kafka-consumer-groups` with `--list`, `--describe` and `--delete`. The output of the
+ * first two is that of ConsumerGroupCommand.
+ */
 import { partitionName } from '#foundation/base'
 import type { ClusterClient } from '#client'
 import {

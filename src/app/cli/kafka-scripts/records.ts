@@ -1,4 +1,7 @@
-/** `kafka-console-producer` and `kafka-console-consumer`. */
+/**
+ * Emulates `kafka-console-producer`, by translating its arguments to `highwater produce`, and
+ * `kafka-console-consumer`, by reading and printing the records itself.
+ */
 import type { ClusterClient } from '#client'
 import {
   consumeAsGroup,

@@ -1,4 +1,7 @@
-/** `kafka-topics` and `kafka-get-offsets`. The output is that of TopicCommand and GetOffsetShell. */
+/**
+ * Emulates `kafka-topics` and `kafka-get-offsets`. The output is that of TopicCommand and
+ * GetOffsetShell.
+ */
 import { partitionName } from '#foundation/base'
 import { errorCodes, errorMessage } from '#kafka/protocol'
 import type { ClusterClient } from '#client'

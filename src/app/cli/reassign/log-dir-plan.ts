@@ -1,6 +1,6 @@
 /**
- * The log dirs in a reassignment plan: derives the moves to request from the brokers, and plans
- * moves between log dirs. Pure.
+ * Derives from a reassignment plan the log dir moves to request from the brokers, finds replicas in
+ * the wrong log dir, and plans the moves that empty cordoned log dirs. Pure.
  */
 import { comparePartitions, formatSize, partitionName } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'

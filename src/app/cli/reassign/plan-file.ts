@@ -1,6 +1,6 @@
 /**
- * Plans as files, in the form that Kafka's own tool reads and writes:
- * `{"version":1,"partitions":[{"topic","partition","replicas","log_dirs"}]}`.
+ * Reads and writes reassignment plans as JSON files, in the format that Kafka's own tool reads and
+ * writes: `{"version":1,"partitions":[{"topic","partition","replicas","log_dirs"}]}`.
  */
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'

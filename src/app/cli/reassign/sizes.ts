@@ -1,4 +1,7 @@
-/** How large partitions are, and how much of them has been copied. */
+/**
+ * Computes partition sizes from the brokers' log dirs, estimates how many bytes each reassignment
+ * has copied, and says which copied data a cancellation would delete.
+ */
 import { formatSize, partitionName } from '#foundation/base'
 import type { ClusterClient } from '#client'
 import { logDirsOf, placesOf } from '#client/admin'

@@ -1,4 +1,7 @@
-/** Which schema registry a command talks to: the one that the user names, or else the cluster's own. */
+/**
+ * Makes the schema registry client of a command: for the registry that the user names, or else for
+ * the cluster's own.
+ */
 import { nodeFetchJsonAs } from '#foundation/io'
 import { parseBootstrap } from '#client'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,4 @@
-/** The text of the configuration files that `highwater secure` writes. */
+/** Generates the text of the server and client configuration files that `highwater secure` writes. */
 import { join } from 'node:path'
 import { escapeValue } from 'properties-file/escape'
 import { isLoopback } from '#foundation/io'

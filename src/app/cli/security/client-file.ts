@@ -1,5 +1,6 @@
 /**
- * Reads a client's properties by the rules of the tools that they were written for. Pure.
+ * Parses a client's properties file in Java's syntax or in kcat's, whichever it was written in.
+ * Pure.
  *
  * Java's tools use java.util.Properties, where a backslash starts an escape. librdkafka has no file
  * format of its own; kcat's is the usual one (`read_conf_file` in kcat.c). There a backslash is an

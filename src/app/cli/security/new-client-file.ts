@@ -1,4 +1,7 @@
-/** `--client-config`: a file with the settings of a user's clients. */
+/**
+ * Implements `--client-config` of `highwater user`: writes a file with the connection settings and
+ * the login of a SCRAM user, for Java, librdkafka or kafkajs clients.
+ */
 import { rmSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { ClusterClient } from '#client'

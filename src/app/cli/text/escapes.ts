@@ -1,6 +1,6 @@
 /**
- * Escapes in format strings and delimiters: \n \t \r \0 \\ \e \a \xHH. Any other escaped character
- * is itself.
+ * Turns the escapes in format strings and delimiters into bytes: \n \t \r \0 \\ \e \a \xHH. Any
+ * other escaped character is itself.
  */
 const SINGLE: ReadonlyMap<string, number> = new Map([
   ['n', 10],

@@ -1,4 +1,7 @@
-/** Reads records from JSON. `client/decoding/json-line.ts` describes and writes the form. */
+/**
+ * Turns a JSON object of the input of `produce` into a Kafka record. `client/decoding/json-line.ts`
+ * describes and writes the form.
+ */
 import { InputError } from '#foundation/base/text-files'
 import type { RecordHeader } from '#kafka/records'
 import type { ProducedRecord } from '#client'

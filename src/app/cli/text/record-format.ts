@@ -1,5 +1,5 @@
 /**
- * Format strings of `consume`, as kcat has them, and a few more:
+ * Formats a record by a format string of `consume`. The placeholders are kcat's, and a few more:
  *
  *     %t topic      %p partition   %o offset     %T timestamp (ms)   %d timestamp (ISO 8601)
  *     %k key        %K its length  %s value      %S its length       %R its length as big-endian int32

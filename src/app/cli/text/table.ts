@@ -1,6 +1,6 @@
 /**
- * Tables for people: columns without borders, as wide as their widest cell, in characters of any
- * width.
+ * Formats rows as a text table without borders. Each column is as wide as its widest cell, also
+ * with characters of other widths.
  */
 import type * as StringWidth from 'string-width'
 import { loadPackage } from '#foundation/base'

@@ -1,4 +1,7 @@
-/** `backup restore` for the nodes of a new cluster: its options and its output. */
+/**
+ * Runs `backup restore` for the nodes of a new cluster: reads its options, restores the nodes'
+ * directories, and prints the plan and the result.
+ */
 import { resolve } from 'node:path'
 import { formatAgo, formatSize, isoTime } from '#foundation/base'
 import type { Io } from '#foundation/io'

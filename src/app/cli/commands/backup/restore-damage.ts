@@ -1,5 +1,6 @@
 /**
- * The output of `backup restore --skip-damaged`, for both a cluster restore and a topic restore.
+ * Defines the option `backup restore --skip-damaged`, and prints the progress of the search for
+ * damage and the missing offsets. Both a cluster restore and a topic restore use it.
  */
 import { Option } from 'commander'
 import { formatSize, partitionName } from '#foundation/base'

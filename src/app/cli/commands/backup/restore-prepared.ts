@@ -1,4 +1,7 @@
-/** `backup restore` for nodes that format themselves by `CLUSTER_ID`: `--prepare` and `--old-data`. */
+/**
+ * Defines `--prepare` and `--old-data` of `backup restore`, for nodes that format themselves by
+ * `CLUSTER_ID`, and chooses the restore procedure that these options ask for.
+ */
 import { Option } from 'commander'
 import { isUuid, manualPage } from '#foundation/base'
 import { ArchiveError } from '#storage/archive'

@@ -1,4 +1,4 @@
-/** Which HTTP ports `cluster events` asks, if the user gives none. */
+/** Finds the nodes' HTTP ports that `cluster events` queries if the user names none. */
 import { isLoopback } from '#foundation/io'
 import type { NodeReport } from '#kafka/http-reports'
 import { KafkaError, parseBootstrap, UnreachableError } from '#client'

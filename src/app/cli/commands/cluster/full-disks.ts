@@ -1,4 +1,7 @@
-/** Finds the log dirs that refuse records, or are about to. Their partitions still look healthy. */
+/**
+ * Finds the log dirs whose disks are so full that they refuse records, or are about to. Their
+ * partitions still look healthy.
+ */
 import { formatSize } from '#foundation/base'
 import { within } from '#foundation/io'
 import type { ClusterClient } from '#client'

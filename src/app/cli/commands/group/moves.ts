@@ -1,4 +1,7 @@
-/** What the commands that move offsets share. */
+/**
+ * Helpers of the commands that reset or import a group's offsets: the table of old and new offsets,
+ * the warning about their effect, and checks that the group is empty and the user has permission.
+ */
 import type { ClusterClient } from '#client'
 import type { GroupDescription, GroupRef } from '#client/admin'
 import { effectOf } from '#client/groups'

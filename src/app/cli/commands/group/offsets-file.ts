@@ -1,4 +1,7 @@
-/** Kafka's CSV files of offsets, as the commands read and print them. */
+/**
+ * Reads group offsets from a CSV file or stdin, and formats them as CSV for export. The format is
+ * that of `kafka-consumer-groups`; `#client/groups` parses and writes its lines.
+ */
 import { readFile } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { decodeText } from '#foundation/base/text-files'

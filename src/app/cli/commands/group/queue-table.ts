@@ -1,4 +1,8 @@
-/** What `group describe` shows of a queue. Kafka's protocol has only start offsets and lag. */
+/**
+ * Gathers and formats what `group describe` shows of a share group: records in flight, waiting,
+ * redelivered and dead. Kafka's protocol has only start offsets and lag, so the partition leaders
+ * are asked over HTTP.
+ */
 import { counted, partitionName, topicsOfQueue } from '#foundation/base'
 import { findLeaders, nullOnError } from '#client'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,7 @@
-/** What the subcommands share: a queue's name, and the choice of dead letters. */
+/**
+ * Helpers of the `queue` subcommands: they parse the queue's name and the ids of dead letters (or
+ * `--all`), and run a command with a `QueueAdmin` for that queue.
+ */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,4 @@
-/** `quota set` and `quota delete`. */
+/** `quota set` and `quota delete`: set or remove the quotas of a user, client id or IP address. */
 import type { Command } from 'commander'
 import type { ClientQuotaEntity } from '#kafka/metadata'
 import { CLIENT_QUOTAS, IP_QUOTA } from '#kafka/security/quotas'

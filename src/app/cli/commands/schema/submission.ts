@@ -1,4 +1,7 @@
-/** What `register` and `check` share: their flags, and the references of a file. */
+/**
+ * Defines the flags of `schema register` and `schema check`, resolves a schema file's references,
+ * and submits the files that it imports before the file itself.
+ */
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { orAbsent } from '#client/registry'

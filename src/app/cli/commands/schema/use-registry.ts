@@ -1,4 +1,7 @@
-/** What all subcommands of `schema` share: their options, and the registry that those choose. */
+/**
+ * Adds the options of all `schema` subcommands, and runs a subcommand against the registry that
+ * they choose. Suggests the nearest name for an unknown subject.
+ */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { nearestName } from '#client/admin'

@@ -1,4 +1,4 @@
-/** Loads the store that a command names. */
+/** Loads or summarizes the store that a `store` subcommand names, from a directory or a cluster. */
 import { someOf } from '#foundation/base'
 import { nodeIo } from '#foundation/io'
 import type { ClusterClient } from '#client'

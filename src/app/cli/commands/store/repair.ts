@@ -1,4 +1,7 @@
-/** `store discard` and `store seek`. Each opens the store as an instance without handlers. */
+/**
+ * `store discard` gives up messages of an outbox, and `store seek` sets the offsets at which an
+ * inbox goes on reading. Each opens the store as an instance without handlers.
+ */
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { counted, isoTime, partitionName, someOf } from '#foundation/base'
