@@ -1,4 +1,7 @@
-/** Connects the module `backup` to a node. The module is loaded only if `backup.url` is set. */
+/**
+ * Checks a broker's backup settings, and starts its continuous backup service. The module `backup`
+ * is loaded only if `backup.url` is set.
+ */
 import { fileURLToPath } from 'node:url'
 import { ObjectStoreError } from '#foundation/io'
 import type { Io } from '#foundation/io'

@@ -1,4 +1,8 @@
-/** Connects the web console of a secured node to the brokers; see server/connections/impersonation.ts. */
+/**
+ * Lets the web console of a secured node send requests to the brokers as its logged-in user, over
+ * the inter-broker listener or a private loopback port. The protocol is in
+ * `broker/server/connections/impersonation.ts`.
+ */
 import { present } from '#foundation/base'
 import { endpointOf } from '#kafka/metadata'
 import type { AuthenticatedHttpHandler } from '#broker/http'

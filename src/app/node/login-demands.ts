@@ -1,6 +1,6 @@
 /**
- * Determines whether a node's Kafka listeners require authentication. The node's HTTP ports follow
- * the listeners.
+ * Determines whether a node's Kafka listeners require authentication, and whether its HTTP port
+ * must therefore refuse anonymous users. The node's HTTP ports demand a login as the listeners do.
  */
 import { isLoopback } from '#foundation/io'
 import type { Listener } from '#kafka/metadata'

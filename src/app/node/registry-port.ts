@@ -1,4 +1,7 @@
-/** Connects the schema registry to a broker. The module `registry` is loaded at the first request. */
+/**
+ * Opens the HTTP port of a broker's schema registry, and connects the registry to the broker. The
+ * module `registry` is loaded at the first request.
+ */
 import { present } from '#foundation/base'
 import { servePlainHttp } from '#foundation/io'
 import type { HttpServer } from '#foundation/io'

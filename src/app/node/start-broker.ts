@@ -1,6 +1,6 @@
 /**
- * The part of a node that serves clients: partitions, coordinators, listeners, and its membership
- * of the cluster.
+ * Builds and starts the broker role of a node: its partitions, coordinators and client listeners,
+ * and its registration with the controller.
  */
 import { randomUuid } from '#foundation/base'
 import { diskFaultOf, endpointOf } from '#kafka/metadata'

@@ -1,4 +1,7 @@
-/** The addresses that a node advertises: its own name by default, and a warning if nobody can reach them. */
+/**
+ * Advertises this machine's name for listeners without a host, and warns of advertised addresses
+ * that nobody can reach.
+ */
 import type { Io, Telemetry } from '#foundation/io'
 import { isLoopback, NetworkError } from '#foundation/io'
 import type { Listener, ListenerPlan } from '#kafka/metadata'

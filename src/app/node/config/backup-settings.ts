@@ -1,4 +1,7 @@
-/** The `backup.*` settings, for a node and for the commands that read its archive. */
+/**
+ * Turns the `backup.*` settings into the object store's options, the encryption key and the
+ * intervals, for a node and for the commands that read its archive.
+ */
 import type { S3Settings, StoreSettings } from '#foundation/io'
 import type { BrokerSettings } from '#kafka/metadata'
 

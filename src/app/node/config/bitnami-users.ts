@@ -1,6 +1,7 @@
 /**
- * The SASL users that Bitnami's image takes from variables (`kafka_configure_server_jaas` in
- * `libkafka.sh` of bitnami/containers). Unlike that image, a node has no default user or password.
+ * Reads SASL users from the environment variables of Bitnami's image, and turns them into listener
+ * settings (`kafka_configure_server_jaas` in `libkafka.sh` of bitnami/containers). Unlike that
+ * image, a node has no default user or password.
  */
 import { BrokerSettings, checkBrokerConfigs, listenerPrefix, planListeners } from '#kafka/metadata'
 import { formatJaas, JAAS_FILE_PROPERTY, jaasKeyOf, usesSasl } from '#kafka/security/sasl'

@@ -1,7 +1,8 @@
 /**
- * What a node assumes inside Highwater's container image (`deploy/image/`), so that it can stand in
- * for the images of Apache Kafka, Confluent and Bitnami. Paths and defaults are from `docker/` in Apache
- * Kafka's sources. Whatever the user sets wins.
+ * Supplies the default settings, mounted configuration file and secret files of a node inside
+ * Highwater's container image (`deploy/image/`), so that it can stand in for the images of Apache
+ * Kafka, Confluent and Bitnami. Paths and defaults are from `docker/` in Apache Kafka's sources.
+ * Whatever the user sets wins.
  */
 import { isAlone } from './node-config.ts'
 import { ConfigError, mergeProperties } from './server-properties.ts'

@@ -1,4 +1,4 @@
-/** The paths of log dirs in a node's configuration, and which of them are cordoned. */
+/** Makes the paths of log dirs absolute, and reads and validates `cordoned.log.dirs`. */
 import { posix, resolve } from 'node:path'
 import { CORDONED_DIRS_SINCE, CORDONED_LOG_DIRS } from '#kafka/metadata'
 import type { BrokerSettings, MetadataImage } from '#kafka/metadata'

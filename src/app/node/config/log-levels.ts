@@ -1,4 +1,7 @@
-/** The log levels that a node starts with: from `--log-level`, and from the variables of Kafka's images. */
+/**
+ * Parses and applies the log levels that a node starts with: from `--log-level`, and from the Log4j
+ * variables of Kafka's images.
+ */
 import { isThreshold, LOGGERS, LogLevels, ROOT_LOGGER, THRESHOLDS } from '#foundation/io'
 import type { Telemetry, Threshold } from '#foundation/io'
 import type { Environment, PropertySource } from './server-properties.ts'

@@ -1,6 +1,6 @@
 /**
- * A node's configuration, read and checked. A mistake stops the start with the key, the value and
- * what is allowed.
+ * Validates a node's properties, and turns them into a `NodeConfig`. A mistake stops the start with
+ * an error that names the key, the value and what is allowed.
  */
 import { isAbsolute, relative, sep } from 'node:path'
 import { withoutSecrets, ZERO_UUID } from '#foundation/base'

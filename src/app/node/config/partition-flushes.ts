@@ -1,4 +1,8 @@
-/** Applies the rules of `kafka/metadata/configs/flush-rules.ts` to a broker's metadata. */
+/**
+ * Determines whether a partition must flush before it acknowledges. It gathers the topic's
+ * settings, purpose and restore state and the brokers' racks from the metadata image, and lets
+ * `kafka/metadata/configs/flush-rules.ts` decide.
+ */
 import {
   configResourceTypes,
   emptyImage,

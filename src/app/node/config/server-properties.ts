@@ -1,6 +1,7 @@
 /**
- * Where a node's configuration comes from. Later sources win: the container image (`image.ts`),
- * file, environment (`environment.ts`), `--set`.
+ * Parses a node's properties from a file's text and from the command line, and merges all sources.
+ * Later sources win: the container image (`image.ts`), file, environment (`environment.ts`),
+ * `--set`.
  */
 import { plainSetting } from '#foundation/base'
 import type { Threshold } from '#foundation/io'
