@@ -1,4 +1,7 @@
-/** The object that a test holds. `api/cluster.ts` documents its members. */
+/**
+ * Implements `TestCluster`, the object that `startCluster` returns, on top of a local cluster or an
+ * existing Kafka. `api/cluster.ts` documents its members.
+ */
 import { counted } from '#foundation/base'
 import { OpenedStore } from '#libraries/store'
 import type {

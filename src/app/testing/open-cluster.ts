@@ -1,4 +1,4 @@
-/** Implements `startCluster`. */
+/** Implements `startCluster`: checks the options, and opens a local cluster or an existing Kafka. */
 import type { ClusterOptions, TestCluster } from './api/cluster.ts'
 import { ClusterHandle } from './cluster-handle.ts'
 import { ExistingKafka } from './existing-kafka.ts'

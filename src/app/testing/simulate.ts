@@ -1,4 +1,4 @@
-/** Implements `simulate`. */
+/** Implements `simulate`: runs a local cluster and a test's program in virtual time, from a seed. */
 import { sleep } from '#foundation/io'
 import type { Clock, Timer } from '#foundation/io'
 import type {

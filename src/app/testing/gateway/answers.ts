@@ -1,6 +1,6 @@
 /**
- * The rules with which `answer()` overrides a broker's responses. The oldest matching rule handles
- * a request.
+ * Implements `answer()`, with which a test overrides a broker's responses to matching requests.
+ * Each call adds a rule, and the oldest matching rule handles a request.
  */
 import { errorCodes } from '#kafka/protocol'
 import { JOB_QUEUE_CLIENT_ID } from '#client'

@@ -1,4 +1,7 @@
-/** Network partitions. They may overlap: a path opens when the last cut across it has ended. */
+/**
+ * Implements `cut()`, which partitions the simulated network. Cuts may overlap: a path opens when
+ * the last cut across it has ended.
+ */
 import type { Machine } from '#foundation/simulated'
 import type { CutSide, Fault } from '../api/faults.ts'
 import { check, oneOf } from '../arguments.ts'

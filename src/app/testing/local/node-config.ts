@@ -1,4 +1,6 @@
-/** The configuration of a test cluster's nodes. */
+/**
+ * Builds the properties of a test cluster's nodes, and assigns their ids, machine names and racks.
+ */
 import { checkBrokerConfigs } from '#kafka/metadata'
 import { ANONYMOUS } from '#kafka/security'
 import { formatAddress } from '#client'

@@ -1,4 +1,7 @@
-/** One node on its simulated machine. It does for the node what `highwater start` does. */
+/**
+ * Runs one node on its simulated machine, as `highwater start` does on a real one. It can also
+ * stop, kill or pause the node, and cut its power.
+ */
 import { nodeUsage } from '#foundation/io'
 import type { Io } from '#foundation/io'
 import type { Machine, SimProcess } from '#foundation/simulated'

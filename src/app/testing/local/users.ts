@@ -1,5 +1,6 @@
 /**
- * The users and ACLs of a cluster with the option `sasl` or `acls`.
+ * Validates and stores the users and ACLs of a test cluster with the option `sasl` or `acls`, and
+ * supplies the logins and the nodes' security settings.
  *
  * Brokers and the library log in as `admin`, a super user. No client can reach the controllers, so
  * their listener asks for no login, and its anonymous user is a super user too.

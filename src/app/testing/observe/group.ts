@@ -1,4 +1,8 @@
-/** Waits for a group of any kind as an ordinary client, so that it also works on an existing Kafka. */
+/**
+ * Implements a test's `Group`: waits until a group of any kind is stable or has caught up, reads
+ * its offsets, and configures it. It acts as an ordinary client, so it also works on an existing
+ * Kafka.
+ */
 import { counted, partitionName } from '#foundation/base'
 import type { ClusterClient } from '#client'
 import { findGroup, groupOffsets } from '#client/admin'

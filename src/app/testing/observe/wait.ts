@@ -1,4 +1,7 @@
-/** Runs a client operation with a time limit, and explains a failure. */
+/**
+ * Retries a client operation until its condition holds or its time limit ends, and explains a
+ * failure.
+ */
 import { retryDelayMs } from '#foundation/base'
 import { sleep } from '#foundation/io'
 import { isRetriable } from '#client'

@@ -1,4 +1,7 @@
-/** Runs a world's events: at the pace of the real clock, or as fast as possible. */
+/**
+ * Runs the events of a test cluster's simulation at the pace of the real clock, or as fast as
+ * possible.
+ */
 import type { Timer } from '#foundation/io'
 import type { World } from '#foundation/simulated'
 import { messageOf, TestClusterError } from '../errors.ts'
