@@ -1,3 +1,5 @@
+/** Parses and formats the `host:port` addresses of nodes, including lists of bootstrap servers. */
+
 /** Where a node listens. */
 export interface Address {
   readonly host: string

@@ -1,6 +1,8 @@
 /**
- * Keeps a person's change from taking effect long after it has failed. A broker holds a request for
- * the controller until the controllers have a majority again, even if its client has given up.
+ * Keeps an admin request from taking effect long after the user was told that it failed. A broker
+ * holds a request for the controller until the controllers have a majority again, even if its
+ * client has given up. So a change is sent to a Highwater broker only after a controller has
+ * answered.
  */
 import {
   AddRaftVoterRequest,

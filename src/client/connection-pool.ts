@@ -1,3 +1,7 @@
+/**
+ * Shares broker connections among the clients of one cluster and one login, and spreads their slow
+ * requests over several connections to each broker.
+ */
 import { ConnectionCache } from '#kafka/rpc'
 import { AdvertisedAddresses } from './advertised-addresses.ts'
 import { ClusterIdentity } from './cluster-identity.ts'

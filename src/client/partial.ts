@@ -1,4 +1,7 @@
-/** Lets a listing go on when the cluster refuses one of its parts, or one node does not answer. */
+/**
+ * Error handling for listings that may be incomplete: if the cluster refuses one request, or one
+ * node does not answer, the error goes to a callback and the listing continues.
+ */
 import { KafkaError, isRetriable } from './errors.ts'
 
 /** Is told why a part of a listing is missing. A listing without it throws the error instead. */

@@ -1,3 +1,4 @@
+/** Types of the records that a consumer receives and that a producer sends. */
 import type { RecordHeader, RecordView } from '#kafka/records'
 
 /** One record as a consumer gets it. */

@@ -1,4 +1,7 @@
-/** Levels of features of the cluster, such as metadata.version (KIP-584, KIP-778, KIP-1022). */
+/**
+ * Lists and changes the cluster's feature levels, such as metadata.version (KIP-584, KIP-778,
+ * KIP-1022), and parses and formats those levels.
+ */
 import { METADATA_VERSION, metadataVersionLevel, metadataVersionName } from '#kafka/metadata'
 import { errorCodes, UpdateFeaturesRequest, UpdateFeaturesResponse } from '#kafka/protocol'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,4 +1,4 @@
-/** Moving replicas between the log dirs of one broker (KIP-113). */
+/** Starts, cancels and lists moves of replicas between the log dirs of one broker (KIP-113). */
 import { comparePartitions, indexesByTopic, partitionName } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 import {

@@ -1,4 +1,7 @@
-/** Moving replicas to other brokers (KIP-455). */
+/**
+ * Lists, starts and cancels partition reassignments, which move replicas to other brokers
+ * (KIP-455).
+ */
 import { byTopic, comparePartitions } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 import {

@@ -1,4 +1,7 @@
-/** What a streams group (KIP-1071) adds to the description of a group: tasks and a topology. */
+/**
+ * Reads the members' tasks and the topology from the description of a streams group (KIP-1071), and
+ * maps the tasks to the partitions that they read.
+ */
 import { comparePartitions } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 import type { Decoded } from '#kafka/codec'

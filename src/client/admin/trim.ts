@@ -1,4 +1,7 @@
-/** Deletes the oldest records of a topic. A plan comes first, so that the user can see what would go. */
+/**
+ * Deletes the oldest records of a topic with DeleteRecords. It first makes a plan, so that the user
+ * can see which records would be deleted.
+ */
 import { partitionName } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'

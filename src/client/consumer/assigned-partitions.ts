@@ -1,4 +1,7 @@
-/** Reads the partitions that a consumer group of either protocol has assigned, and commits. */
+/**
+ * Fetches the partitions that a consumer group (classic or KIP-848) has assigned to a member, from
+ * their committed offsets on, and commits the member's progress.
+ */
 import { partitionName, present } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 import { repeat } from '#foundation/io'

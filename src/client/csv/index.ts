@@ -1,4 +1,4 @@
-/** Splits CSV into rows. The library loads at the first use. */
+/** Splits CSV into rows. The CSV parser library is imported at the first use. */
 import type * as CsvParse from 'csv-parse/sync'
 import { loadPackage } from '#foundation/base'
 

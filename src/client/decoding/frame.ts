@@ -1,4 +1,7 @@
-/** The frame of Confluent's wire format: the bytes that name the schema of a key or value. Pure. */
+/**
+ * Reads the schema id of a key or value in Confluent's wire format: from a prefix of the data (the
+ * "frame"), or as a GUID from a record header. Also writes that prefix. Pure.
+ */
 import { allocate, toUuid } from './bytes.ts'
 import type { LineRecord } from './json-line.ts'
 import type { Part, SchemaId } from './schema.ts'

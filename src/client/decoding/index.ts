@@ -1,6 +1,7 @@
 /**
- * Keys and values as people read them. Pure, and free of Node's modules: the console's page imports
- * it too. Avro and Protobuf are in `codecs/`, and the internal topics are in `internal/`.
+ * Decodes record keys and values for display. Does no I/O, and is free of Node's modules: the
+ * console's page imports it too. Avro and Protobuf are in `codecs/`, and the internal topics are in
+ * `internal/`.
  */
 export {
   fromBase64,

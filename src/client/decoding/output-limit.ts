@@ -1,6 +1,6 @@
 /**
  * Limits the length of the text that a decoder produces. Field names and defaults come from the
- * schema and take no input bytes, so a small record could decode to a huge text. Pure.
+ * schema and take no input bytes, so a small record could decode to a huge text. Does no I/O.
  */
 
 const CHARS_PER_BYTE = 128

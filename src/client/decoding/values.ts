@@ -1,4 +1,7 @@
-/** Decimals, times and floats as text and back, without a rounding error. Avro and Protobuf share them. Pure. */
+/**
+ * Converts decimals, times and floats to text and back without rounding errors, for the Avro and
+ * Protobuf codecs. Pure.
+ */
 import { fromHex, toHex } from './bytes.ts'
 
 /** The number `unscaled / 10 ** scale`. */

@@ -1,6 +1,7 @@
 /**
- * Builds commands that a user may copy into a POSIX shell. The group and topic names in those
- * commands are untrusted input.
+ * Builds the `highwater` command lines that a lag diagnosis suggests, such as those that read or
+ * skip a record. A user may copy them into a POSIX shell, and the group and topic names in them are
+ * untrusted input.
  */
 import type { TopicPartition } from '#foundation/base'
 import type { GroupRef } from '../admin/groups.ts'

@@ -1,4 +1,7 @@
-/** Moves a group's offsets in two steps, so that the user can see the plan first. */
+/**
+ * Resets or imports a group's committed offsets in two steps, a plan and its commit, so that the
+ * user can see the plan first.
+ */
 import { byTopic, comparePartitions, partitionName, someOf } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 import { errorName } from '#kafka/protocol'

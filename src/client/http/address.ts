@@ -1,3 +1,4 @@
+/** Parses the addresses of the nodes' HTTP ports, and builds URLs from them. */
 import { formatAddress, parseAddress } from '../address.ts'
 import type { Address } from '../address.ts'
 

@@ -1,4 +1,7 @@
-/** Asks the nodes what a share group has in flight. Only each partition's leader knows that. */
+/**
+ * Asks the nodes over HTTP which records a share group has in flight. Only each partition's leader
+ * knows that.
+ */
 import { comparePartitions, partitionName } from '#foundation/base'
 import type { ShareGroupReport, SharePartitionReport } from '#kafka/http-reports'
 import { listBrokers } from '../admin/brokers.ts'

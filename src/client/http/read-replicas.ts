@@ -1,4 +1,4 @@
-/** Reads `/api/durability` from all nodes. */
+/** Reads how far each replica is written and flushed, from `/api/durability` of all nodes. */
 import { slices } from '#foundation/base'
 import type { BriefReplica, ReplicaDurability } from '#kafka/http-reports'
 import type { ClusterClient } from '../cluster-client.ts'

@@ -1,4 +1,7 @@
-/** Describes the values that a library's options may have. */
+/**
+ * Validation rules for the options of a library (job queue or replicated log): helpers that build a
+ * rule, and the rules for the connection options.
+ */
 import type { ConnectionOptions } from './types.ts'
 
 export interface Rule {

@@ -1,3 +1,4 @@
+/** Turns a library's `tls`, `sasl` and `properties` options into the client's security settings. */
 import type { nodeClientIo } from '#foundation/io'
 import type { ClientSecurity } from '#kafka/rpc'
 import { readClientSecurity } from '#kafka/security'

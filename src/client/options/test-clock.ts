@@ -1,3 +1,7 @@
+/**
+ * The hidden option keys by which `highwater/testing` passes its clock and its test cluster to a
+ * queue, a replicated log or a store.
+ */
 import type { Clock, Io } from '#foundation/io'
 
 /**

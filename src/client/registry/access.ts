@@ -1,6 +1,6 @@
 /**
- * The address and credentials of a schema registry. No error message quotes a URL or a login,
- * because both can hold a secret. Pure.
+ * Parses and validates the URLs and credentials of a schema registry. No error message quotes a URL
+ * or a login, because both can hold a secret. Pure.
  */
 import { ArgumentError } from '../errors.ts'
 

@@ -1,4 +1,7 @@
-/** Carries out a plan of `copy-plan.ts`. Only one subject at a time is in the mode IMPORT. */
+/**
+ * Copies subjects from one schema registry to another, following a plan of `copy-plan.ts`. Only one
+ * subject at a time is in the mode IMPORT.
+ */
 import { contentOf } from './copy-plan.ts'
 import type { CopyPlan } from './copy-plan.ts'
 import { nameOf } from './registry.ts'

@@ -1,4 +1,7 @@
-/** Reads many versions with few requests, also from a registry that can only give one at a time. */
+/**
+ * Lists a schema registry's subjects and their versions with few requests. It also works with a
+ * registry that returns only one version at a time.
+ */
 import { slices } from '#foundation/base'
 import type { ListedVersion, SchemaRegistry } from './registry.ts'
 import { orAbsent } from './requests.ts'

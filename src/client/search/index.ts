@@ -1,4 +1,6 @@
-/** Which records a search finds. All of it is pure and runs in a browser too. */
+/**
+ * Exports the filter and the matcher of a record search. They do no I/O, and run in a browser too.
+ */
 export { cluesOf, clueTest, judgeByClues } from './clues.ts'
 export type { Clue } from './clues.ts'
 export { doubtsOf, hasConditions, joinPaths, parseNamed, whyImpossible } from './filter.ts'

@@ -1,6 +1,6 @@
 /**
  * Tests records against a search filter. The matcher decodes nothing itself, and asks for a decoded
- * key or value only when the stored bytes do not decide the match. Pure.
+ * key or value only when the stored bytes do not decide the match. Does no I/O.
  */
 import { lossyText, numberOf, partOf, unescapeJson } from '../decoding/index.ts'
 import type { LineRecord, Part, Shown } from '../decoding/index.ts'

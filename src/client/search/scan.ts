@@ -1,7 +1,7 @@
 /**
  * Excludes keys and values from a text search without converting each to a string. The keys and
  * values of a batch lie in one buffer, and one pass over that buffer finds the few positions where
- * the text may occur. Pure.
+ * the text may occur. Does no I/O.
  */
 import { fromText, toChars } from '../decoding/index.ts'
 import type { LineRecord } from '../decoding/index.ts'

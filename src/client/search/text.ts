@@ -1,4 +1,7 @@
-/** Compares text. Every pattern here is made of literal text, so none backtracks. Pure. */
+/**
+ * Matches literal text and hex bytes for a record search. Every regular expression here is made of
+ * literal text, so none backtracks. Pure.
+ */
 
 /** What a text that was copied from the screen may be in a record: the page indents JSON, and escapes control characters. */
 export function spellingsOf(search: string): string[] {

@@ -1,4 +1,7 @@
-/** The settings with which a SCRAM user's clients reach the cluster. */
+/**
+ * Finds a listener that offers SCRAM, and generates the configuration files with which a SCRAM
+ * user's Kafka clients connect to it.
+ */
 import { BrokerSettings, planListeners } from '#kafka/metadata'
 import type { Acl } from '#kafka/security/acls'
 import { SCRAM_MECHANISMS, scramMechanism, usesSasl } from '#kafka/security/sasl'

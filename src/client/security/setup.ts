@@ -1,4 +1,7 @@
-/** Reads how a cluster is secured, as far as the user's permissions allow. */
+/**
+ * Reads a cluster's ACLs and its brokers' security settings, as far as the user's permissions
+ * allow, and determines the client's own principal.
+ */
 import { BrokerSettings } from '#kafka/metadata'
 import { errorCodes } from '#kafka/protocol'
 import { ANONYMOUS } from '#kafka/security'

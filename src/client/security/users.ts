@@ -1,6 +1,6 @@
 /**
- * SCRAM users (KIP-554). A request may change only one credential of a user, so each mechanism takes
- * its own call. The functions throw KafkaError.
+ * Lists SCRAM users, and sets and deletes their credentials (KIP-554). A request may change only
+ * one credential of a user, so each mechanism takes its own call. The functions throw KafkaError.
  */
 import type { Decoded } from '#kafka/codec'
 import {

@@ -1,4 +1,7 @@
-/** The primitive values of the section "Binary Encoding" in Avro's specification 1.12. Pure. */
+/**
+ * Reads and writes Avro's primitive values, as in the section "Binary Encoding" of Avro's
+ * specification 1.12. Does no I/O.
+ */
 import { allocate, fromText, lossyText } from '../bytes.ts'
 
 /** So many bytes of a varint hold 49 bits, which a JavaScript number keeps. */

@@ -1,6 +1,6 @@
 /**
- * Avro's logical types: what the bytes or the integer of a decimal, time, UUID or duration mean.
- * The rules are those of the section "Logical Types" in Avro's specification 1.12. Pure.
+ * Converts values of Avro's logical types (decimal, time, UUID, duration) to and from JSON, as the
+ * section "Logical Types" of Avro's specification 1.12 defines them. Pure.
  */
 import { JsonNumber } from '#kafka/schemas'
 import type { Json } from '#kafka/schemas'

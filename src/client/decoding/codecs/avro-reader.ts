@@ -1,4 +1,4 @@
-/** Turns Avro's binary encoding into JSON. Pure. */
+/** Turns Avro's binary encoding into JSON. Does no I/O. */
 import { labelOf } from '#kafka/schemas/avro'
 import type { AvroType, Branch, EnumType, RecordType } from '#kafka/schemas/avro'
 import { OutputLimit } from '../output-limit.ts'

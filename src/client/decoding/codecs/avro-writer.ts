@@ -1,4 +1,7 @@
-/** Turns JSON into Avro's binary encoding. It throws rather than round a number or drop a field. Pure. */
+/**
+ * Turns JSON into Avro's binary encoding. It throws rather than round a number or drop a field.
+ * Does no I/O.
+ */
 import { isJsonArray, isJsonObject, JsonNumber } from '#kafka/schemas'
 import type { Json, JsonArray, JsonObject } from '#kafka/schemas'
 import { isNamed, labelOf } from '#kafka/schemas/avro'

@@ -1,4 +1,7 @@
-/** What the writers of Avro and Protobuf share: numbers in JSON, and the error for a value that does not fit. */
+/**
+ * Helpers for the Avro and Protobuf writers: they parse the numbers in JSON input, and define the
+ * error for a value that does not fit the schema.
+ */
 import { JsonNumber, printJson } from '#kafka/schemas'
 import type { Json } from '#kafka/schemas'
 import { atScale, parseDecimal } from '../values.ts'

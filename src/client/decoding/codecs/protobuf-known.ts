@@ -1,4 +1,7 @@
-/** Well-known Protobuf messages that JSON writes as one string or number. Pure. */
+/**
+ * Converts well-known Protobuf types, such as Timestamp, to and from the single string or number
+ * that stands for them in JSON, and tells which types have a special JSON form. Pure.
+ */
 import type { Json } from '#kafka/schemas'
 import { defaultJsonName } from '#kafka/schemas/protobuf'
 import { toBase64 } from '../bytes.ts'

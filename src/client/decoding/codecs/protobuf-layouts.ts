@@ -1,6 +1,6 @@
 /**
- * The field layout of a Protobuf message type, which the reader and the writer need. It is computed
- * once for each message type. Pure.
+ * Computes the field layout of each Protobuf message type once, and caches it for the reader and
+ * the writer. Does no I/O.
  */
 import type { WireType } from '@bufbuild/protobuf/wire'
 import {

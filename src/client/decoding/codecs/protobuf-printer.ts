@@ -1,6 +1,6 @@
 /**
  * Prints a Protobuf message as JSON, in one of two forms. In both, 64-bit integers are strings and
- * bytes are base64. Pure.
+ * bytes are base64. Does no I/O.
  *
  * - Highwater's form keeps the schema's names, and shows defaults and unknown fields too.
  * - ProtoJSON is Protobuf's own mapping (protobuf.dev/programming-guides/json). What it cannot
