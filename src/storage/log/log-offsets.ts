@@ -1,5 +1,6 @@
 /**
- * The offsets of a log (start, end, high watermark, recovery point), and the rules for moving them.
+ * Holds the offsets of a log (start, end, high watermark, recovery point), and asserts their order
+ * whenever one moves. Also tracks up to which offset queued appends have reached the page cache.
  */
 import type { DirHealth } from './dirs/dir-health.ts'
 

@@ -1,4 +1,7 @@
-/** The state of an open log, and what the log needs from its log dir. */
+/**
+ * The state of an open log, the interfaces of the services that it gets from its log dir, and
+ * helpers that check whether the log is usable and look up its segments.
+ */
 import { countWhile, present } from '#foundation/base'
 import type { AsyncDisk, Clock, Entropy, Telemetry } from '#foundation/io'
 import type { LogConfig } from './config.ts'

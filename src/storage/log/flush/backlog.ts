@@ -1,3 +1,7 @@
+/**
+ * Tracks the flush work that is outstanding for one log, and defines the background flusher's tick
+ * and its threshold in bytes.
+ */
 import type { LogError } from '../errors.ts'
 
 /**

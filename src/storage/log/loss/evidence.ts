@@ -1,6 +1,6 @@
 /**
- * The evidence of how far a log once reached. It is gathered before recovery changes any file, and
- * compared with the end that recovery finds. Pure.
+ * Decides whether a log has lost records: it compares the end that recovery finds with the evidence
+ * of how far the log once reached, which is gathered before recovery changes any file. Pure.
  */
 import { recoveryTable } from './recovery-table.ts'
 

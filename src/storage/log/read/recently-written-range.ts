@@ -1,3 +1,5 @@
+/** Tracks which offsets of a log were appended so recently that they are still in the page cache. */
+
 /**
  * Appends are grouped into windows, and those of the current and the previous window count as
  * recently written. A new window begins after this many bytes or this much time.
