@@ -1,4 +1,7 @@
-/** What readers and writers share: an archive's folder, its identity, and its key. */
+/**
+ * The handle of an open archive (its folder, identity and encryption key), and the functions with
+ * which readers and writers store and load its points and claims.
+ */
 import { missing } from './errors.ts'
 import type { Folder } from './folder.ts'
 import { readClaim, readPoint } from './format/bodies.ts'

@@ -1,3 +1,4 @@
+/** The error classes and error codes of reading and writing an archive. */
 import type { ForkCause } from './format/lines.ts'
 
 /**

@@ -1,4 +1,7 @@
-/** One archive's folder in a store. Every call to the store passes through here, and is retried. */
+/**
+ * Reads, writes, lists and deletes the objects in one archive's folder of an object store. Every
+ * call to the store passes through here, and is retried.
+ */
 import { formatAgo, retryDelayMs } from '#foundation/base'
 import { ObjectStoreError } from '#foundation/io'
 import type { ByteRange, Io, ListCursor, ObjectPage, ObjectStore, Timer } from '#foundation/io'

@@ -1,4 +1,7 @@
-/** What the archiver copies from: a cluster, or an embedded log. */
+/**
+ * The interface of the archiver's source, from which it copies logs and files. A cluster and an
+ * embedded log each implement it.
+ */
 import type { BatchHeader } from '#kafka/records'
 import type { ForkCause } from './format/lines.ts'
 import type { Point } from './point.ts'

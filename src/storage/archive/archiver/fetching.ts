@@ -1,4 +1,7 @@
-/** Fetches for many logs at once, so that each gets its turn and memory stays bounded. */
+/**
+ * Fetches batches of many logs at once from the archiver's source, so that each log gets its turn
+ * and memory stays bounded.
+ */
 import { AssertionError } from '#foundation/base'
 import { TimeSlice } from '#foundation/io'
 import type { Clock } from '#foundation/io'

@@ -1,4 +1,7 @@
-/** Checks the bytes that a source has sent, before they enter the archive. */
+/**
+ * Validates the record batches that a source has sent, before they enter the archive, and removes
+ * the records below the log's start from the first batch.
+ */
 import { batchFrom, offsetEndOf, readBatchHeader, RecordsError, verifyBatch } from '#kafka/records'
 import type { BatchHeader } from '#kafka/records'
 

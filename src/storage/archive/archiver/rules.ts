@@ -1,4 +1,8 @@
-/** The archiver's decisions, as pure functions. */
+/**
+ * Pure functions with which the archiver decides which extents to merge, which packs are mostly
+ * unused, when to copy a compacted log again, and when the next round starts. Others compute a
+ * log's new lists of extents and gaps.
+ */
 import { sizeOf } from '../point.ts'
 import type { ArchivedLog, Block, Extent, Gap, Point } from '../point.ts'
 

@@ -1,4 +1,7 @@
-/** The progress and the pace of the background check of an archive (check.ts). */
+/**
+ * Saves and loads the progress of an archive's background check (check.ts), and computes the pauses
+ * between its reads.
+ */
 import type { Folder } from '../folder.ts'
 import { CHECKS, checkName, parseCheckName } from '../format/names.ts'
 import type { CheckProgress } from '../format/names.ts'

@@ -1,4 +1,7 @@
-/** The bodies of points and claims, field by field as in docs/internals/archive-format.md. */
+/**
+ * Encodes and decodes the bodies of points and claims, field by field as in
+ * docs/internals/archive-format.md.
+ */
 import { assert, present } from '#foundation/base'
 import type { Block, Extent, Gap, Pack } from '../point.ts'
 import type { Delta, LogEdit } from './delta.ts'

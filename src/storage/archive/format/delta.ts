@@ -1,4 +1,7 @@
-/** How one point differs from another. A base is the difference from {@link NOTHING}. */
+/**
+ * Computes the difference between two points of an archive, applies such a difference to a log, and
+ * tracks which packs a point needs. A base is the difference from {@link NOTHING}.
+ */
 import { isSameList, present } from '#foundation/base'
 import type { ArchivedLog, Block, Extent, Gap, Pack, PointContent } from '../point.ts'
 

@@ -1,4 +1,7 @@
-/** Reads blocks with few requests and bounded memory. */
+/**
+ * Reads blocks (record batches or files) from an archive's packs, with few requests to the object
+ * store and bounded memory.
+ */
 import { crc32c, MinHeap } from '#foundation/base'
 import type { Archive } from '../archive.ts'
 import { damaged, isDamage, missing } from '../errors.ts'

@@ -1,4 +1,7 @@
-/** Gathers blocks into packs, and uploads full packs in the background. */
+/**
+ * Gathers blocks (record batches or files) into packs, the archive's data objects, and uploads full
+ * packs in the background.
+ */
 import { assert, BufferPool, crc32c, joinCrc32c } from '#foundation/base'
 import type { Archive } from '../archive.ts'
 import { writtenByTwin } from '../errors.ts'

@@ -1,4 +1,7 @@
-/** Writes one run of an archive: blocks, and the points that use them. */
+/**
+ * Writes to an archive: adds blocks of data, and commits the points that refer to those blocks. The
+ * life of one writer is called a run.
+ */
 import { assert, isoTime, present } from '#foundation/base'
 import type { ObjectStore } from '#foundation/io'
 import { putBody } from '../archive.ts'
