@@ -1,4 +1,7 @@
-/** The names under which an archive stores the parts of a cluster. */
+/**
+ * The names of the logs and files under which an archive stores a cluster's partitions, its
+ * metadata, and marker files for topics.
+ */
 import type { TopicPartition } from '#foundation/base'
 
 /** The file that holds the metadata. */

@@ -1,3 +1,5 @@
+/** The error with which a restore of a cluster's nodes is refused, and its codes. */
+
 /**
  * - `INVALID`: the options do not fit the node, the point or each other.
  * - `NOT_EMPTY`: a directory holds something that this restore did not write.

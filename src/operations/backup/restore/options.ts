@@ -1,4 +1,6 @@
-/** The options of a restore into the directories of a new cluster's nodes. */
+/**
+ * Types of the options and the report of a restore into the directories of a new cluster's nodes.
+ */
 
 import type { BrokerSettings } from '#kafka/metadata'
 import type { FormatFlags, FormatNode } from '#broker/quorum'

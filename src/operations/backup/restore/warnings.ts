@@ -1,4 +1,4 @@
-/** The warnings that an operator should read before starting a restored cluster. Pure. */
+/** Builds the warnings that an operator should read before starting a restored cluster. Pure. */
 import { isoTime, partitionName, someOf } from '#foundation/base'
 import { RESTORE_KEY } from '#kafka/metadata'
 import type { MetadataImage } from '#kafka/metadata'

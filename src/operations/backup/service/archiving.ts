@@ -1,6 +1,6 @@
 /**
- * The archiver's side of the backup service: it connects the object store, the cluster source and
- * the `Archiver`.
+ * Runs the archiver's side of the backup service: creates the object store's client, the cluster
+ * source and the `Archiver`, and connects them.
  */
 import { AssertionError, describeBug, present } from '#foundation/base'
 import { within } from '#foundation/io'

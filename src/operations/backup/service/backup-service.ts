@@ -1,4 +1,7 @@
-/** Runs on every broker with `backup.url`, and archives for as long as that broker is elected. */
+/**
+ * The backup service, which runs on every broker with `backup.url`. It runs the archiver for as
+ * long as its broker is the one elected to archive the cluster.
+ */
 import { crc32c } from '#foundation/base'
 import type { Io, StoreSettings } from '#foundation/io'
 import type { ArchiverReport } from '#kafka/http-reports'

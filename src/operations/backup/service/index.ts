@@ -1,4 +1,7 @@
-/** What a broker with `backup.url` loads. The archiver's own code loads only where it runs. */
+/**
+ * Starts the backup service on a broker with `backup.url`. The archiver's own code is loaded only
+ * where the archiver runs.
+ */
 import { BackupService } from './backup-service.ts'
 import type { BackupNode } from './backup-service.ts'
 import { loadLaunch } from './launch.ts'

@@ -1,4 +1,6 @@
-/** Starts the archiver. */
+/**
+ * Starts the archiver in a worker thread, or on the broker's event loop if no thread is available.
+ */
 import { threadEntry } from '#foundation/base'
 import type { Io } from '#foundation/io'
 import { hasThreadEntry, startThread } from '#foundation/io/node/worker-threads'

@@ -1,4 +1,7 @@
-/** A cluster as the archiver's source. It asks the brokers as a client does. */
+/**
+ * Implements the archiver's `Source` for a cluster: reads the partitions' start and end offsets,
+ * and fetches their batches from the brokers as a client does.
+ */
 import { present } from '#foundation/base'
 import type { Io } from '#foundation/io'
 import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '#kafka/protocol'

@@ -1,3 +1,7 @@
+/**
+ * The interface through which the archiver's source gets metadata and connection credentials from
+ * the broker on which it runs.
+ */
 import type { TlsClientOptions } from '#foundation/io'
 import type { ActingUser } from '#kafka/rpc'
 import type { ClusterView } from './view.ts'

@@ -1,6 +1,7 @@
 /**
- * Reads the coordinators' state for one topic from a point of the archive, by replaying the
- * coordinators' logs with the coordinators' own code.
+ * Reads coordinator state from a point of the archive, for a topic restore: the groups' committed
+ * offsets in that topic, and, for all topics, the committing transactions and the share-group
+ * state. It replays the coordinators' logs with the coordinators' own code.
  */
 import { present, ZERO_UUID } from '#foundation/base'
 import { readKey } from '#kafka/coordinator-records'

@@ -1,3 +1,4 @@
+/** The error with which a restore of a topic is refused, and its codes. */
 import { ownerText } from '#client/admin'
 import type { OwnerName } from '#client/admin'
 
