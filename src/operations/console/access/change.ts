@@ -1,6 +1,6 @@
 /**
- * The interface of an access change (users, ACLs, quotas, transactions) that the page previews
- * while the user types.
+ * The interface of an access change (users, ACLs, quotas, transactions), which the page previews
+ * while the user types, and small helpers for the endpoints that implement it.
  */
 import type * as v from 'valibot'
 import type { Caller } from '#kafka/security/acls'

@@ -1,4 +1,7 @@
-/** The endpoints of `access/`, grouped by the table of `worker/routes.ts` in which they belong. */
+/**
+ * Collects the endpoints for users, ACLs, quotas and transactions into tables for
+ * `worker/routes.ts`, and defines the endpoint that previews a change to any of them.
+ */
 import * as v from 'valibot'
 import type { AccessForms, AccessViews, Questions } from '../contract/index.ts'
 import { validate } from '../core/endpoint.ts'

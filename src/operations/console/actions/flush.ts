@@ -1,4 +1,4 @@
-/** Flushes one topic or all, on every node. */
+/** The endpoint that makes every node flush the logs of one topic, or of all topics, to disk. */
 import * as v from 'valibot'
 import { flushNodes } from '#operations/doctor'
 import type { Changes } from '../contract/index.ts'

@@ -1,4 +1,6 @@
-/** Skipping one record, and deleting a group. */
+/**
+ * The endpoints that move a group's offset past one record, preview that skip, and delete a group.
+ */
 import * as v from 'valibot'
 import { partitionName } from '#foundation/base'
 import { checkError } from '#client'

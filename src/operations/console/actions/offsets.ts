@@ -1,4 +1,7 @@
-/** Moving a group's offsets in two steps. The second step commits exactly what the preview showed. */
+/**
+ * The endpoints that preview a reset or CSV import of a group's offsets, commit exactly what the
+ * preview showed, and export the offsets as CSV.
+ */
 import * as v from 'valibot'
 import { partitionName } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'

@@ -1,4 +1,7 @@
-/** Grows, purges and deletes a topic. Internal topics are refused here, whatever the page offers. */
+/**
+ * The endpoints that add partitions to a topic, purge its oldest records, delete it, and preview a
+ * purge or deletion. Internal topics are refused here, whatever the page offers.
+ */
 import * as v from 'valibot'
 import { someOf } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'

@@ -1,4 +1,7 @@
-/** The calls that the page makes once, by POST. Bytes travel as base64. */
+/**
+ * Types of the web console's POST requests and responses: read-only queries, reads of messages, and
+ * changes to the cluster. Bytes are sent as base64.
+ */
 import type { Schema } from '#client/decoding'
 import type { Clue, Filter, PathsSeen } from '#client/search'
 import type { AccessChanges, AccessQuestions } from './access.ts'

@@ -1,4 +1,7 @@
-/** The values of the views of groups. A null figure means "unknown", unless its comment says something else. */
+/**
+ * Types of the console's responses about groups: their members, lag and diagnosis. A null figure
+ * means "unknown", unless its comment says something else.
+ */
 
 export interface Lag {
   /** The sum over the partitions whose lag is known. */

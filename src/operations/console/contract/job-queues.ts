@@ -1,4 +1,7 @@
-/** The queues of `highwater/queue`. A null figure means "unknown", unless its comment says something else. */
+/**
+ * Types of the console's data about job queues (`highwater/queue`): counts, workers, jobs and
+ * schedules. A null figure means "unknown", unless its comment says something else.
+ */
 import type { Listed } from './lists.ts'
 import type { Service } from './topics.ts'
 

@@ -1,4 +1,7 @@
-/** The subjects and versions of a schema registry. A null figure means "unknown". */
+/**
+ * Types of the console's requests and responses for a schema registry's subjects and versions. A
+ * null figure means "unknown".
+ */
 import type { Schema } from '#client/decoding'
 import type { Listed, ListQuery } from './lists.ts'
 

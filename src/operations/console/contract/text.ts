@@ -1,4 +1,7 @@
-/** Limits and checks on text that both the page and the back end apply. */
+/**
+ * A limit and a check that the page and the back end share: how many bytes of a key or value are
+ * shown, and whether a retention setting was typed without a unit.
+ */
 
 /** The page shows and decodes this much of a key or value. */
 export const SHOWN_BYTES_MAX = 300_000

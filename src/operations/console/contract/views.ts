@@ -1,6 +1,7 @@
 /**
- * The live views: what the page may ask for, and what it gets. Offsets named `…End` are exclusive.
- * A null figure means "unknown", unless its comment says something else.
+ * Types of the queries and results of the console's live views, to which the page subscribes.
+ * Offsets named `…End` are exclusive. A null figure means "unknown", unless its comment says
+ * something else.
  */
 
 import type { AccessViews } from './access.ts'

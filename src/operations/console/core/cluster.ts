@@ -1,4 +1,7 @@
-/** The cluster as the console sees it: through the same client code as the command line. */
+/**
+ * Reads and caches what the console's endpoints need to know about the cluster, such as its nodes,
+ * topics and findings. It uses the same client code as the command line.
+ */
 import type { FetchJson, Io } from '#foundation/io'
 import { errorCodes } from '#kafka/protocol'
 import { ClusterClient, controllerAnswers, guardChanges, UnreachableError } from '#client'

@@ -1,6 +1,7 @@
 /**
  * Defines an endpoint: a schema for a query, and a function that answers the query. Both views and
- * calls are endpoints.
+ * calls are endpoints. Also has their shared errors, and helpers that validate queries and that
+ * sort, filter and truncate lists.
  */
 import * as v from 'valibot'
 import type { ClusterClient } from '#client'

@@ -1,3 +1,7 @@
+/**
+ * Caches the result of a request to the cluster, so that all open pages share it. The longer the
+ * request took, the longer its result is kept.
+ */
 import type { Clock } from '#foundation/io'
 
 /** After work that took 1 ms, the console rests 4 ms. So a large cluster is asked less often. */

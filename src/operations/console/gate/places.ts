@@ -1,4 +1,7 @@
-/** Where the console's files are. In the package, this code is part of a chunk directly under `dist/`. */
+/**
+ * Locates the entry file of the console's worker thread and the page's files, in a checkout or in
+ * the package. In the package, this code is part of a chunk directly under `dist/`.
+ */
 import { fileURLToPath } from 'node:url'
 import { MISSING_FILES_ADVICE, moduleUrl, threadEntry } from '#foundation/base'
 import { nodeDisk } from '#foundation/io'

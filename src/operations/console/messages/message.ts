@@ -1,4 +1,7 @@
-/** Turns records into messages for the page. Pure. */
+/**
+ * Converts fetched records into the `Message` objects that the page shows, truncated to a size
+ * limit. Pure.
+ */
 import type { Bytes, Message } from '../contract/index.ts'
 import type { ChunkRecord } from './chunk.ts'
 

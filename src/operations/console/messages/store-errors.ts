@@ -1,4 +1,7 @@
-/** The errors of a store's outboxes and inboxes, each with the commands that get past it. */
+/**
+ * Lists the errors of a store's outboxes and inboxes for the page, each with the commands that an
+ * operator can run to get past it.
+ */
 import { commandLine } from '#client/groups'
 import type { Wait } from '#libraries/store/description'
 import type { StoreErrorView } from '../contract/index.ts'

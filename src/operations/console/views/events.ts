@@ -1,4 +1,4 @@
-/** The events of all nodes on one time line, the newest first. */
+/** The view that merges the events of all nodes into one list, the newest first. */
 import * as v from 'valibot'
 import type { NodeEvent } from '#kafka/http-reports'
 import type { ClusterEvent, Views } from '../contract/index.ts'

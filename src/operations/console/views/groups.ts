@@ -1,4 +1,7 @@
-/** Groups of every kind and their lag, counted as `highwater group` counts it. */
+/**
+ * The views of the group list and of a single group, for groups of every kind. They count the lag
+ * as `highwater group` does.
+ */
 import * as v from 'valibot'
 import { partitionName, someOf } from '#foundation/base'
 import { OFFSETS_TOPIC } from '#kafka/metadata'

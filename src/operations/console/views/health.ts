@@ -1,4 +1,7 @@
-/** The state of the cluster and of its nodes. The findings are those of `highwater doctor`. */
+/**
+ * The endpoints for the cluster's health: the findings of `highwater doctor`, the topics that are
+ * unavailable, and the state of each node. Also the view of the user's session.
+ */
 import * as v from 'valibot'
 import { diskStateText } from '#foundation/base'
 import { formatAddress } from '#client'

@@ -1,4 +1,7 @@
-/** The queues of `highwater/queue`: their counts, rates and workers. These views reveal no job. */
+/**
+ * The views of job queues (`highwater/queue`): their counts, rates and workers. These views reveal
+ * no job.
+ */
 import * as v from 'valibot'
 import { slices } from '#foundation/base'
 import { DELAYED_SUFFIX, nullOnError } from '#client'

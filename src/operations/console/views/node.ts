@@ -1,4 +1,4 @@
-/** The replicas of one node, and their bytes. */
+/** The view that lists one node's replicas, each with its role, size and log dir. */
 import * as v from 'valibot'
 import { partitionName } from '#foundation/base'
 import type { LogCopy } from '#broker/http'

@@ -1,4 +1,7 @@
-/** Where the records of one topic are: log end, durable end and high watermark of each replica. */
+/**
+ * The views of one topic's partitions: the log end, durable end and high watermark of each replica,
+ * and which failures the topic survives.
+ */
 import * as v from 'valibot'
 import { partitionName } from '#foundation/base'
 import { isRetriable } from '#client'

@@ -1,4 +1,7 @@
-/** Looks at the segment files of a replica on this machine. It only reads, and the path comes from the broker, never from the request. */
+/**
+ * Reads the segment files of a replica on this machine, to describe its segments and batches. It
+ * never writes, and the path comes from the broker, never from the request.
+ */
 import { join } from 'node:path'
 import * as v from 'valibot'
 import type { Disk } from '#foundation/io'

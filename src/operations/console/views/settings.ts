@@ -1,4 +1,4 @@
-/** The settings of one topic, or of all brokers side by side. */
+/** The view of one topic's settings, or of all brokers' settings side by side. */
 import * as v from 'valibot'
 import { brokerConfig, formatConfig, reasonInDocumentation, topicConfig } from '#kafka/metadata'
 import type { ConfigDefinition } from '#kafka/metadata'

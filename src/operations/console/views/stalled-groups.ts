@@ -1,4 +1,7 @@
-/** The groups that the overview warns of. A group's own page gives the same diagnosis. */
+/**
+ * The view that diagnoses the groups with the most lag, so that the overview page can warn of those
+ * that are stalled. A group's own page gives the same diagnosis.
+ */
 import * as v from 'valibot'
 import { nullOnError } from '#client'
 import type { ClusterClient } from '#client'

@@ -1,4 +1,7 @@
-/** The sizes of topics, from the nodes that lead them, and how fast they grow. */
+/**
+ * Reads the sizes of topics from the nodes that lead them, and computes how many records per second
+ * the topics receive.
+ */
 import type { LogSize } from '#broker/http'
 import type { TopicFacts } from '#operations/doctor'
 import type { TopicSize } from '../contract/index.ts'

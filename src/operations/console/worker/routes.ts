@@ -1,4 +1,7 @@
-/** Every endpoint of the contract. The table that holds a call decides what access it needs. */
+/**
+ * The routing tables that map each endpoint name in `contract/` to its implementation. The table
+ * that holds a call decides what access the call needs.
+ */
 import { accessChanges, accessViews, planAccess } from '../access/endpoints.ts'
 import { configure } from '../actions/configure.ts'
 import { createTopic, topicDefaults } from '../actions/create-topic.ts'
