@@ -1,4 +1,7 @@
-/** The types of the facts that `highwater doctor` gathers about a cluster. */
+/**
+ * Types of the input of `highwater doctor`'s checks: the state and settings that it has read from a
+ * cluster.
+ */
 
 import type { SecurityFacts } from '#kafka/security/risks'
 import type { Broker, GroupLag, Health, LogDir, Settings, Stalls } from '#client/admin'

@@ -1,4 +1,7 @@
-/** Reads the replicas of all nodes in the order that `exposureOf` needs. */
+/**
+ * Reads from all nodes how far each replica is written and flushed, in the order that `exposureOf`
+ * needs to calculate what a power cut would lose.
+ */
 import type { ClusterClient } from '#client'
 import { readEndsOfAll } from '#client/http'
 import type { HttpNodes, NodeReplicas } from '#client/http'

@@ -1,4 +1,7 @@
-/** The facts that decide a topic's durability, and values derived from them. Pure. */
+/**
+ * Types for a topic's replicas and durability settings, and functions that derive its effective
+ * minimum of in-sync replicas, its flush behaviour and its spread over racks. Pure.
+ */
 import { flushOf, OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '#kafka/metadata'
 import type { Flush, FlushPartition, FlushPurpose, Racks } from '#kafka/metadata'
 import type { Setting } from '#client/admin'
