@@ -1,3 +1,5 @@
+/** Assertions that stay on in production, and the error that they throw for a bug. */
+
 /** A bug in Highwater itself: a condition the code relies on did not hold. Never used for bad input. */
 export class AssertionError extends Error {
   /** Only the simulator sets this, so that no `catch` can hide a failed assertion from it. */

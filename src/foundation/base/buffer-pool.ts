@@ -1,3 +1,5 @@
+/** A pool that reuses the memory of large buffers, to save garbage collections. */
+
 /**
  * Smaller buffers are cheap to allocate and to collect, so the pool does not keep them. The Java
  * producer's default batches of just under 16 KiB are not cheap: they must lie above this.

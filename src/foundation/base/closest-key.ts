@@ -1,3 +1,5 @@
+/** Finds the known key that a misspelled one probably means, by edit distance. */
+
 /** The largest edit distance that counts as a typo, as a fraction of the key's length. */
 const DISTANCE_MAX_SHARE = 0.25
 

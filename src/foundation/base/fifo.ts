@@ -1,3 +1,5 @@
+/** A first-in, first-out queue that allocates nothing while it is short. */
+
 /** A queue that is emptied keeps at most this many slots. */
 const KEPT_SLOTS_MAX = 64
 

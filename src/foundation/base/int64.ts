@@ -1,6 +1,7 @@
 /**
- * We hold the protocol's int64 values as `number`, because `bigint` is too slow for the hot path.
- * Offsets, timestamps and ids stay below 2^53. The two sentinels below survive a round trip too.
+ * Reads and writes 64-bit integers, and defines the limits of the integer types. We hold the
+ * protocol's int64 values as `number`, because `bigint` is too slow for the hot path. Offsets,
+ * timestamps and ids stay below 2^53. The two sentinels below survive a round trip too.
  */
 
 /** Kafka's `Long.MAX_VALUE`. Written back as 0x7fff_ffff_ffff_ffff. */

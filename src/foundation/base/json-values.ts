@@ -1,4 +1,7 @@
-/** Which values JSON can keep. `JSON.stringify` alone turns a Map into `{}`, and a Date into a string. */
+/**
+ * Finds the parts of a value that would not survive a round trip through JSON. `JSON.stringify`
+ * alone turns a Map into `{}`, and a Date into a string.
+ */
 
 /** Limits the recursion, so that a stored value loads with any size of stack. It also finds cycles. */
 const DEPTH_MAX = 100

@@ -1,4 +1,7 @@
-/** How all modules identify a partition, and sort and group lists of partitions. */
+/**
+ * The type that identifies a topic's partition, and helpers that name, sort, group and map
+ * partitions.
+ */
 import type { Uuid } from './uuid.ts'
 
 export interface TopicPartition {

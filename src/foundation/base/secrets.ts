@@ -1,3 +1,5 @@
+/** Removes secrets from a setting's value before an error message quotes it. */
+
 const HIDDEN = '[hidden]'
 
 /** Where a secret can stand in a value that is not declared as one, and what is left of the match. */

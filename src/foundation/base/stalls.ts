@@ -1,6 +1,6 @@
 /**
- * Describes degraded disks and stalled commits, in the same words for the log, the commands and the
- * console.
+ * Types and message texts for degraded disks and stalled commits, shared by a node's log lines, the
+ * commands and the console.
  */
 import { formatAgo } from './readable.ts'
 

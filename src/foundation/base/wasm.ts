@@ -1,7 +1,7 @@
 /**
- * Puts small WebAssembly programs together, for loops that move 16 bytes at a time. JavaScript has
- * no such instruction. This way the sources need no compiler and hold no binary file. The codes are
- * those of the WebAssembly Core Specification 2.0, "Binary Format".
+ * A small assembler that builds WebAssembly modules at run time, for loops that move 16 bytes at a
+ * time. JavaScript has no such instruction. This way the sources need no compiler and hold no
+ * binary file. The codes are those of the WebAssembly Core Specification 2.0, "Binary Format".
  *
  * All variables are integers of 32 bits, and comparisons take them as unsigned.
  */

@@ -1,4 +1,7 @@
-/** Sets of Unicode code points, as RE2's syntax names them. */
+/**
+ * Character classes for the RE2 engine: tests of whether a code point is in a class such as `\d`,
+ * `[:alpha:]` or `Greek`.
+ */
 
 export type CharTest = (code: number) => boolean
 

@@ -1,4 +1,7 @@
-/** Reads the parts of RE2's syntax that match one character, or a position between two characters. */
+/**
+ * Parses the elements of an RE2 pattern that match one character, or a position between two
+ * characters (an anchor).
+ */
 import { asciiClass, CharClass, ignoringCase, unicodeClass } from './char-class.ts'
 import type { CharTest } from './char-class.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Text files as people save them: UTF-8, or UTF-16 with a byte order mark, which PowerShell's `>`
- * and "Unicode" in Windows' Save dialogs write. Pure: the console's page uses it too.
+ * Decodes text files in UTF-8, or in UTF-16 with a byte order mark, which PowerShell's `>` and
+ * "Unicode" in Windows' Save dialogs write. Does no I/O, so the console's page uses it too.
  */
 
 export interface Saved {
