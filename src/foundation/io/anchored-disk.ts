@@ -1,4 +1,7 @@
-/** Lets paths keep their meaning when a program changes its working directory, or a deploy replaces it. */
+/**
+ * A disk wrapper that resolves relative paths against a fixed directory. So they keep their meaning
+ * when a program changes its working directory, or a deploy replaces it.
+ */
 import { isAbsolute, resolve, sep } from 'node:path'
 import type { Disk } from './disk.ts'
 import { ForwardingDisk } from './forwarding-disk.ts'

@@ -1,3 +1,7 @@
+/**
+ * The subset of the disk interface that changes nothing on the event loop, and helpers that write
+ * whole files atomically and durably.
+ */
 import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from './disk.ts'
 
 /** The part of {@link DiskFile} that never changes the file on the event loop. */

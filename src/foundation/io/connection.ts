@@ -1,4 +1,7 @@
-/** What plain and TLS networks share: network.ts and tls.ts both build on this file. */
+/**
+ * The interfaces of a connection and a listener, their options, and the network's error class. Both
+ * plain TCP (network.ts) and TLS (tls.ts) use them.
+ */
 
 export interface ListenOptions {
   readonly host: string

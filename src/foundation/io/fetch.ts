@@ -1,4 +1,7 @@
-/** The seams for HTTP requests. `node/network/http-client.ts` sends them. */
+/**
+ * Function types for sending an HTTP request and getting JSON or text back. The real
+ * implementations send through `node/network/http-client.ts`.
+ */
 
 /**
  * Sends an HTTP request and parses the response as JSON. Rejects with an Error whose message gives the

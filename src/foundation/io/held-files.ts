@@ -1,4 +1,6 @@
 /**
+ * A disk wrapper that retries renames and removals while another program holds the file open.
+ *
  * Windows refuses to rename or remove what somebody holds open, and virus scanners open every new
  * file. Unlike a failed sync, such a refusal has lost nothing, so the disk repeats the call. A
  * missing permission has the same error code: it is reported only after the last attempt.

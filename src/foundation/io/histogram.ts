@@ -1,4 +1,6 @@
-/** Durations counted in buckets: plain numbers, so that noting one allocates nothing. */
+/**
+ * A histogram of durations. Its buckets are plain numbers, so recording a value allocates nothing.
+ */
 
 /** The bounds for the times of requests and the delays of the event loop. */
 export const LATENCY_BUCKETS_MS: readonly number[] = [

@@ -1,4 +1,7 @@
-/** Which log lines a node writes. Its operator can change that while it runs. */
+/**
+ * The names of a node's loggers, and the log level of each, which an operator can change at run
+ * time.
+ */
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 

@@ -1,4 +1,7 @@
-/** What all implementations of {@link ObjectStore} share: the rule for keys, and closing. */
+/**
+ * Helpers for all implementations of {@link ObjectStore}: they validate keys, and track the running
+ * calls so that a store can close.
+ */
 import { ObjectStoreError } from './object-store.ts'
 
 /** Whether `name` may stand between the slashes of a key. Listings leave out all others. */

@@ -1,7 +1,8 @@
 /**
- * How long work may hold the event loop, which also carries heartbeats and votes. A loop that runs
- * alone uses a {@link TimeSlice}. Many callers that must share one budget use {@link TimeSliceScheduler}, and a long
- * request takes its share of that budget through a {@link Yielder}.
+ * Limits how long work may hold the event loop, which also carries heartbeats and votes. A loop
+ * that runs alone uses a {@link TimeSlice}. Many callers that must share one budget use
+ * {@link TimeSliceScheduler}, and a long request takes its share of that budget through a
+ * {@link Yielder}.
  */
 import { nextTurn } from './clock.ts'
 import type { Clock } from './clock.ts'

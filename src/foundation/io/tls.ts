@@ -1,4 +1,4 @@
-/** The TLS part of the network seam. */
+/** The interfaces and options with which a network opens and accepts TLS connections. */
 import type { Connection, ConnectOptions, Listener, ListenOptions } from './connection.ts'
 
 export interface TlsNetwork {

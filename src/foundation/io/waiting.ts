@@ -1,4 +1,7 @@
-/** Waits that something can end early, and a repeating timer. `clock.ts` has the plain `sleep`. */
+/**
+ * Waits that an abort signal or another task can end early, and a repeating timer. `clock.ts` has
+ * the plain `sleep`.
+ */
 import type { Clock, Timer } from './clock.ts'
 
 /** Resolves when the signal is aborted. */

@@ -1,4 +1,8 @@
-/** What the real and the simulated disk add to the result of `Disk.lock`, for `dir-lock.ts`. */
+/**
+ * The types of a directory's file lock and of its stamp, which identifies the holder, and the names
+ * of their files. The real and the simulated disk add the stamp to the result of `Disk.lock`, for
+ * `dir-lock.ts`.
+ */
 import type { Disk } from '../disk.ts'
 
 /** A program's own disk may return a bare function. */

@@ -1,4 +1,4 @@
-/** Translates system errors into the error codes of the seams. */
+/** Translates Node's file, network and TLS errors into DiskError and NetworkError. */
 import { DiskError } from '../disk.ts'
 import type { DiskErrorCode } from '../disk.ts'
 import { NetworkError } from '../network.ts'

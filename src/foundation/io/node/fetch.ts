@@ -1,4 +1,7 @@
-/** The real `FetchJson` and `FetchText`. */
+/**
+ * Implements `FetchJson` and `FetchText`: HTTP requests that return parsed JSON or text, and that
+ * log in when a server asks for it.
+ */
 import type { FetchJson, FetchText } from '../fetch.ts'
 import { isLoopback } from '../network.ts'
 import type { TlsClientOptions } from '../tls.ts'

@@ -1,4 +1,7 @@
-/** The five seams on Node.js: the only code that touches the real world. */
+/**
+ * Implements the I/O interfaces (clock, disk, network, randomness and telemetry) on Node.js. No
+ * other code touches the real world.
+ */
 import { pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { Io } from '../io.ts'

@@ -1,6 +1,6 @@
 /**
- * The part of the real disk with which a client reads its key stores. A client's bundle needs no
- * other disk code.
+ * The real disk's `stat` and `open`, with which a client reads its key stores, and helpers for
+ * `stat` results and file errors. A client's bundle needs no other disk code.
  */
 import { statSync } from 'node:fs'
 import type { Dirent, Stats } from 'node:fs'

@@ -1,8 +1,10 @@
 /**
+ * Makes a flush empty the drive's cache on runtimes that omit this step, or warns if it cannot.
+ *
  * On macOS only fcntl's F_FULLFSYNC empties the drive's cache; see fsync(2) there. Node calls it
  * (libuv, `src/unix/fs.c`), and so does Deno (Rust's `File::sync_data`). Bun calls plain fdatasync
- * (`src/runtime/node/node_fs.rs`), so there we call it ourselves. On Linux and Windows all three ask
- * for a full flush.
+ * (`src/runtime/node/node_fs.rs`), so there we call it ourselves. On Linux and Windows all three
+ * ask for a full flush.
  */
 
 /** From `sys/fcntl.h`. It takes no argument, so the call needs no variadic convention. */

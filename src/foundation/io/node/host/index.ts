@@ -1,6 +1,7 @@
 /**
- * What only the web console needs of a real machine: a thread for its requests, and other programs.
- * `foundation/io/index.ts` does not export these, so a node loads them only with the console.
+ * Exports the host access that only the web console needs: a thread for its requests, reading
+ * folders, running other programs, and measuring the page cache. `foundation/io/index.ts` does not
+ * export these, so a node loads them only with the console.
  */
 export { filesWrittenBy, readFolder } from './folders.ts'
 export { answerParent, HandlerThread } from './handler-thread.ts'

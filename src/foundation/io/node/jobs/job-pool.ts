@@ -1,4 +1,7 @@
-/** Decides how many threads a {@link JobPool} has, and which jobs they get. */
+/**
+ * A {@link JobPool} of worker threads. It sets their number by the load, and decides which jobs
+ * they get.
+ */
 import { availableParallelism } from 'node:os'
 import type { Clock, Timer } from '../../clock.ts'
 import type { JobDone, JobPool, JobProgram } from '../../jobs.ts'

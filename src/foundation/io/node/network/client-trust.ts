@@ -1,8 +1,8 @@
 /**
- * Which client certificates a server trusts. As in Java, each certificate of the trust store counts,
- * even if it is not a root. OpenSSL wants a root, and Node's `tls.Server` ignores the option that
- * changes that (`allowPartialTrustChain`). So an intermediate CA is marked as trusted, and a
- * client's own certificate is looked up here.
+ * Decides which client certificates a TLS server trusts. As in Java, each certificate of the trust
+ * store counts, even if it is not a root. OpenSSL wants a root, and Node's `tls.Server` ignores the
+ * option that changes that (`allowPartialTrustChain`). So an intermediate CA is marked as trusted,
+ * and a client's own certificate is looked up here.
  */
 import type { X509Certificate } from 'node:crypto'
 import { imitatesNode } from '#foundation/base'

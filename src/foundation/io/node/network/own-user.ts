@@ -1,4 +1,7 @@
-/** Keeps the other users of a Linux machine out of a port on loopback: `ListenOptions.onOtherUser`. */
+/**
+ * Makes a loopback port on Linux refuse connections from the machine's other users, except root
+ * (`ListenOptions.onOtherUser`).
+ */
 import type { Server, Socket } from 'node:net'
 import type { ListenOptions } from '../../connection.ts'
 import { bindAll } from './bind.ts'

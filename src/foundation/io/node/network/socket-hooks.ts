@@ -1,6 +1,7 @@
 /**
- * The private hooks of Node's sockets. `foundation/base/private-hooks.ts` has the other hooks, and the rules
- * for all hooks.
+ * Uses undocumented internals of Node's sockets ("private hooks") to get a socket's descriptor,
+ * delay its closing, and read into a shared buffer. `foundation/base/private-hooks.ts` has the
+ * other hooks, and the rules for all hooks.
  */
 import type { OnReadOpts, Socket, SocketConstructorOpts } from 'node:net'
 import { allowsPrivateHooks } from '#foundation/base'

@@ -1,4 +1,6 @@
-/** Translates the seam's TLS options for `node:tls`, which loads at its first use. */
+/**
+ * Translates the TLS options of the network interface for `node:tls`, which loads at its first use.
+ */
 import type { ConnectionOptions, SecureContext, SecureContextOptions } from 'node:tls'
 import type { TlsClientOptions, TlsOptions } from '../../tls.ts'
 

@@ -1,6 +1,7 @@
 /**
- * `bin/highwater.cjs` switches on Node's cache of compiled modules. Node writes the cache when the
- * process exits, so the start after a crash would have to compile everything again.
+ * Writes Node's cache of compiled modules to disk early. `bin/highwater.cjs` switches that cache
+ * on. By itself Node writes the cache when the process exits, so the start after a crash would have
+ * to compile everything again.
  */
 import type * as Module from 'node:module'
 

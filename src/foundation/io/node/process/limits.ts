@@ -1,5 +1,5 @@
 /**
- * How much this process may use of the machine, and how its descriptors are shared out between
+ * Reads this process's limits on open files and memory, and divides its file descriptors between
  * connections and files.
  */
 import { closeSync, openSync, readFileSync } from 'node:fs'

@@ -1,3 +1,5 @@
+/** Enlarges libuv's thread pool, so that one stalled disk cannot occupy all its threads. */
+
 /**
  * Size of libuv's thread pool. With the default of four, calls to one stalled disk would take all
  * threads and block the other log dirs too.

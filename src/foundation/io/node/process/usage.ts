@@ -1,4 +1,6 @@
-/** What this process uses of the machine. */
+/**
+ * Measures this process's use of the machine, such as CPU time, memory and open files, for metrics.
+ */
 import { readdir } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'

@@ -1,4 +1,4 @@
-/** Opens the store that a URL names. */
+/** Opens the object store that a URL names: an S3 bucket or a folder. */
 import { fileURLToPath } from 'node:url'
 import { withoutSecrets } from '#foundation/base'
 import { folderStore } from '../../folder-store.ts'

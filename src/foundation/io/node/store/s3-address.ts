@@ -1,4 +1,7 @@
-/** Where the requests for an `s3://` URL go, and what that bucket wants of them. */
+/**
+ * Derives the endpoint, bucket, key prefix and encryption headers of S3 requests from an `s3://`
+ * URL, the settings and the environment.
+ */
 import { isIP } from 'node:net'
 import { withoutSecrets } from '#foundation/base'
 import { ObjectStoreError } from '../../object-store.ts'

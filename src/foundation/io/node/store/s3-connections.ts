@@ -1,4 +1,7 @@
-/** The connections to an S3 endpoint, which stay open, and what their failures mean to an operator. */
+/**
+ * Keeps the connections to an S3 endpoint open between requests, and turns their failures into
+ * errors that an operator can act on.
+ */
 import { Agent } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
 import { ObjectStoreError } from '../../object-store.ts'

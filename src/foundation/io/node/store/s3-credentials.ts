@@ -1,4 +1,4 @@
-/** The keys that sign requests, and keeping them out of messages. */
+/** Finds and renews the credentials that sign S3 requests, and removes them from error messages. */
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { loadPackage, textOfFile } from '#foundation/base'
