@@ -1,6 +1,7 @@
 /**
- * A process that is killed inside a disk call gets a {@link KilledError}, which it need not catch.
- * This file ignores those rejections, and passes all others to the previous listeners.
+ * Filters unhandled promise rejections during a simulation. A process that is killed inside a disk
+ * call gets a {@link KilledError}, which it need not catch. This file ignores those rejections, and
+ * passes all others to the previous listeners.
  */
 
 /**

@@ -1,5 +1,5 @@
 /**
- * The time of a simulated world, and all that happens in it.
+ * The simulator's scheduler: it advances virtual time, and runs events in order.
  *
  * Everything that happens is an event in one queue, ordered by virtual time and then by the order
  * of scheduling. After each event the world waits until no microtask is left. That makes ordinary

@@ -1,3 +1,8 @@
+/**
+ * Hashes the events of a simulation, to check that a seed repeats exactly, and derives seeds for
+ * its components.
+ */
+
 /** Two views of the same memory, to hash the bits of a time. */
 const TIME = new Float64Array(1)
 const WORDS = new Int32Array(TIME.buffer)

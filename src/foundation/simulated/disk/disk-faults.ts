@@ -1,3 +1,4 @@
+/** The types of injected disk faults, and the list of those that are armed on a simulated volume. */
 import type { DiskErrorCode } from '#foundation/io'
 
 /** The calls of the Disk seam that can be made to fail. */

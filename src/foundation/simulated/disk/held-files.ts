@@ -1,7 +1,8 @@
 /**
- * The fault model of Windows (`foundation/io/held-files.ts`). Nothing can be renamed over an open file, and no
- * directory with an open file below it. A virus scanner opens files at random moments. While it has
- * one open, that file cannot be renamed or removed either.
+ * Simulates how Windows refuses to rename or remove open files (`foundation/io/held-files.ts`).
+ * Nothing can be renamed over an open file, and no directory with an open file below it. A virus
+ * scanner opens files at random moments. While it has one open, that file cannot be renamed or
+ * removed either.
  */
 import type { Prng } from '#foundation/base'
 import { DiskError } from '#foundation/io'

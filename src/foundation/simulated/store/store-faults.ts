@@ -1,4 +1,4 @@
-/** What can go wrong with a simulated object store. */
+/** Types of the faults that a simulated object store can inject, and a preset that mixes them. */
 
 /** Chances per request, from 0 to 1. What is absent does not happen. */
 export interface StoreFaults {
