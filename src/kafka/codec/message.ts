@@ -1,7 +1,7 @@
 /**
- * The protocol as data. A message is a tree of types with version ranges; that one declaration
- * determines the TypeScript types, the codec for each version, `ApiVersions` and the comparison
- * with Apache Kafka's own schemas.
+ * Declares protocol messages, and derives their encoders and decoders. A message is a tree of types
+ * with version ranges; that one declaration determines the TypeScript types, the codec for each
+ * version, `ApiVersions` and the comparison with Apache Kafka's own schemas.
  *
  *     const Heartbeat = message({ name: 'HeartbeatRequest', versions: [0, 4], flexibleSince: 4 }, {
  *       groupId: string,
