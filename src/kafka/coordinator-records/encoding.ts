@@ -1,4 +1,7 @@
-/** What the records of all coordinators share: the prefix of keys and values, and Highwater's own tagged field. */
+/**
+ * Encoding helpers for the records of all coordinators: the int16 prefix of keys and values, 64-bit
+ * hashes, and Highwater's own tagged field.
+ */
 import { field, int32, Writer } from '#kafka/codec'
 import type { Message, Type } from '#kafka/codec'
 
