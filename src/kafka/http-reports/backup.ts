@@ -1,4 +1,7 @@
-/** What a node knows of its cluster's backup: the answer of `GET /api/backup`. */
+/**
+ * Types of the response to `GET /api/backup`, in which a node reports the state of its cluster's
+ * backup, and a test for a recent fork of that backup.
+ */
 import type { BrokerRetention } from '#kafka/metadata'
 
 export type BackupReport =

@@ -1,4 +1,7 @@
-/** The JSON under `/api`: figures for which Kafka's protocol has no fields. `client/http` reads it. */
+/**
+ * Types of a node's JSON reports under `/api`: its status, durability, share groups and events.
+ * Kafka's protocol has no fields for these. `client/http` reads them.
+ */
 import type { DiskReading } from '#foundation/base'
 import type { LogFields, LogLevel } from '#foundation/io'
 import type { SeenCertificate } from '#kafka/security/risks'
