@@ -1,6 +1,7 @@
 /**
- * The internal topics in which the coordinators keep their state. Controllers, brokers and clients
- * all need these facts; the state machines are in the module `coordinators`.
+ * The names and settings of the internal topics that hold the state of the coordinators and the
+ * schema registry, and the hash that maps a key to a coordinator's partition. Controllers, brokers
+ * and clients all need them; the state machines are in the module `coordinators`.
  */
 import { INT32_MIN } from '#foundation/base'
 import type { BrokerSettings } from './configs/broker-settings.ts'

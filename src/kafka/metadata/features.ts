@@ -1,4 +1,7 @@
-/** The features of a cluster, and what Highwater does at each of their levels. */
+/**
+ * The names and supported levels of a cluster's feature flags (KIP-584), such as
+ * `metadata.version`, and the levels from which Highwater enables each behavior.
+ */
 
 /** The feature that rules which records may be written. */
 export const METADATA_VERSION = 'metadata.version'

@@ -1,3 +1,4 @@
+/** Resolves a node's effective configuration from its dynamic values, static values and defaults. */
 import { brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName, BrokerConfigValue } from './broker/broker-configs.ts'
 import { listenerPrefix } from './broker/listener-keys.ts'

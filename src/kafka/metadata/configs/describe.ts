@@ -1,3 +1,4 @@
+/** Builds the entries of DescribeConfigs responses for topics, groups, brokers and loggers. */
 import { RESTORE_KEY } from '../restore-mark.ts'
 import { brokerConfig, brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'

@@ -1,5 +1,5 @@
 /**
- * Whether a partition flushes before it acknowledges, and why. Brokers and tools both ask
+ * Decides whether a partition flushes before it acknowledges, and why. Brokers and tools both ask
  * {@link flushOf}. The table in docs/concepts/durability.md lists the same reasons. The batches and
  * markers of transactions flush in the other partitions too: see {@link flushesTransactions}.
  */

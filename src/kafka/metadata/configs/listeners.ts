@@ -1,3 +1,7 @@
+/**
+ * Parses and checks a node's listener settings, and works out its listeners and their security
+ * protocols.
+ */
 import { withoutSecrets } from '#foundation/base'
 import type { BrokerSettings } from './broker-settings.ts'
 import type { ConfigProblem } from './value.ts'

@@ -1,4 +1,7 @@
-/** The defaults of the replication factor and of `min.insync.replicas`. */
+/**
+ * Computes the default replication factor for a cluster's size, and the default and effective
+ * `min.insync.replicas` of a partition.
+ */
 import { replicationFactorOf } from '../image/partition.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import type { BrokerSettings } from './broker-settings.ts'

@@ -1,3 +1,6 @@
+/**
+ * Maps topic keys to the broker keys that supply their defaults, and converts between their units.
+ */
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import type { TopicConfigName } from './topic/topic-configs.ts'
 

@@ -1,3 +1,4 @@
+/** Resolves a topic's effective settings from its own values and the broker's defaults. */
 import { configSources } from './broker-settings.ts'
 import type { BrokerSettings, SourcedValue } from './broker-settings.ts'
 import type { ConfigDefinition } from './definition.ts'

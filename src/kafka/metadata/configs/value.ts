@@ -1,3 +1,4 @@
+/** Parses, validates and formats the value of a single configuration key. */
 import { INT64_MAX, INT64_MIN, unreachable, withoutSecrets } from '#foundation/base'
 import { isSensitive } from './definition.ts'
 import type { ConfigDefinition } from './definition.ts'

@@ -1,3 +1,4 @@
+/** The ACLs in the metadata image, with their indexes, and the editor that applies ACL records. */
 import type { Uuid } from '#foundation/base'
 import { inconsistent } from '../error.ts'
 import type { RecordValue } from '../records/record.ts'

@@ -1,3 +1,7 @@
+/**
+ * The registered brokers and controllers in the metadata image, and the editor that applies their
+ * records.
+ */
 import type { Uuid } from '#foundation/base'
 import { inconsistent } from '../error.ts'
 import type { FeatureRange } from '../features.ts'

@@ -1,3 +1,4 @@
+/** The client quotas in the metadata image, and the editor that applies quota records. */
 import type { RecordValue } from '../records/record.ts'
 import { PersistentMap } from './persistent-map.ts'
 

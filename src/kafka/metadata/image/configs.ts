@@ -1,3 +1,7 @@
+/**
+ * The dynamic configuration in the metadata image, and the editor that applies configuration
+ * records.
+ */
 import type { RecordValue } from '../records/record.ts'
 import { PersistentMap } from './persistent-map.ts'
 import { SharedValues } from './shared-values.ts'

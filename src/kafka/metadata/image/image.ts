@@ -1,3 +1,7 @@
+/**
+ * The metadata image, an immutable view of the cluster's metadata at one offset, and the editor
+ * that applies records to produce the next image.
+ */
 import { unreachable } from '#foundation/base'
 import { METADATA_VERSION, METADATA_VERSION_MIN } from '../features.ts'
 import type { MetadataRecord, RecordValue } from '../records/record.ts'

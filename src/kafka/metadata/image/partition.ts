@@ -1,3 +1,7 @@
+/**
+ * A partition's state in the metadata image: builds it from records, and answers questions about
+ * its reassignment and its replicas' disks.
+ */
 import { NO_ITEMS, shrinkToFit, ZERO_UUID } from '#foundation/base'
 import type { Uuid } from '#foundation/base'
 import { inconsistent } from '../error.ts'

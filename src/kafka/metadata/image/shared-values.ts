@@ -1,3 +1,8 @@
+/**
+ * Interns equal immutable values, such as replica lists, so that the metadata image holds each
+ * once.
+ */
+
 /** Enough for every order of three among ten brokers. */
 const VALUES_MAX = 1024
 /** Longer values rarely repeat. */

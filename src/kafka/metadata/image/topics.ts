@@ -1,3 +1,4 @@
+/** The topics and partitions in the metadata image, and the editor that applies their records. */
 import { partitionName, shrinkToFit } from '#foundation/base'
 import type { Uuid } from '#foundation/base'
 import { inconsistent } from '../error.ts'

@@ -1,3 +1,7 @@
+/**
+ * Encodes and decodes the values in the metadata log, and chooses each record's version by
+ * `metadata.version`.
+ */
 import { assert, present } from '#foundation/base'
 import { Reader, WireError, Writer } from '#kafka/codec'
 import type { Message } from '#kafka/codec'

@@ -1,3 +1,4 @@
+/** Declares the broker keys for consumer groups and committed offsets. */
 import { INT32_MAX } from '#foundation/base'
 import { int, list, long, short, text } from '../definition.ts'
 

@@ -1,4 +1,7 @@
-/** Keys of the form `listener.name.<listener>.[<mechanism>.]<key>`, which apply to one listener. */
+/**
+ * Builds and parses keys of the form `listener.name.<listener>.[<mechanism>.]<key>`, which apply to
+ * one listener.
+ */
 import { brokerConfig } from './broker-configs.ts'
 import type { BrokerConfigName } from './broker-configs.ts'
 

@@ -1,3 +1,7 @@
+/**
+ * Declares the broker keys for a node's identity and directories, its HTTP port and web console,
+ * the schema registry, and the metadata log.
+ */
 import { INT64_MAX } from '#foundation/base'
 import { bool, choice, int, list, long, password, text } from '../definition.ts'
 

@@ -1,3 +1,4 @@
+/** Validates a node's static configuration, and changes to its dynamic configuration. */
 import { brokerConfig } from '../broker/broker-configs.ts'
 import { withoutListenerPrefix } from '../broker/listener-keys.ts'
 import {

@@ -1,3 +1,7 @@
+/**
+ * Finds broker settings that are valid on their own but contradict each other, and refuses them or
+ * warns.
+ */
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import { consumerAssignorOf } from '../broker/groups.ts'
 import type { BrokerSettings } from '../broker-settings.ts'

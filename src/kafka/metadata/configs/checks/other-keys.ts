@@ -1,3 +1,4 @@
+/** Checks a node's configuration for unknown, refused and ineffective keys. */
 import { closestKey, withoutSecrets } from '#foundation/base'
 import { brokerConfig, brokerConfigNames } from '../broker/broker-configs.ts'
 import type { ConfigProblem } from '../value.ts'

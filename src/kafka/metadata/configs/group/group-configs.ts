@@ -1,4 +1,7 @@
-/** The keys that one group can be given (org.apache.kafka.coordinator.group.GroupConfig). */
+/**
+ * Declares the configuration keys that can be set on a single group
+ * (org.apache.kafka.coordinator.group.GroupConfig).
+ */
 import { brokerConfigs } from '../broker/broker-configs.ts'
 import type { BrokerConfigName, BrokerConfigValue } from '../broker/broker-configs.ts'
 import { bool, choice, int, text } from '../definition.ts'

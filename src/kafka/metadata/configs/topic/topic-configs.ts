@@ -1,3 +1,4 @@
+/** Declares every configuration key that can be set on a topic. */
 import { INT64_MAX } from '#foundation/base'
 import { RESTORE_MARK } from '../../restore-mark.ts'
 import { bool, choice, double, int, list, long, text } from '../definition.ts'
