@@ -1,4 +1,7 @@
-/** What an API is, and how a file in `messages/` declares one. */
+/**
+ * The type that describes one Kafka API with its request and response, and the helpers with which
+ * each file in `messages/` declares one.
+ */
 import { assert, present } from '#foundation/base'
 import type { Message } from '#kafka/codec'
 

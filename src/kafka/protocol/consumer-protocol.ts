@@ -1,5 +1,6 @@
 /**
- * What consumers of the classic protocol write into the opaque bytes of JoinGroup and SyncGroup.
+ * Encodes and decodes the subscriptions and assignments that consumers of the classic protocol
+ * write into the opaque bytes of JoinGroup and SyncGroup.
  *
  * The broker passes these bytes on unread. It reads them to describe a group, to know to which
  * topics a group is subscribed (OffsetDelete, KIP-496), and when a group changes its protocol

@@ -1,6 +1,7 @@
 /**
- * Who a forwarded request comes from, as a broker tells the controller in an Envelope (KIP-590):
- * int16 version, then the message below (DefaultKafkaPrincipalBuilder in Apache Kafka).
+ * Encodes and decodes the client's principal, which a broker forwards to the controller in an
+ * Envelope (KIP-590): int16 version, then the message below (DefaultKafkaPrincipalBuilder in Apache
+ * Kafka).
  */
 import { bool, message, Reader, string, WireError, Writer } from '#kafka/codec'
 

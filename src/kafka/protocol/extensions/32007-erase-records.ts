@@ -1,6 +1,7 @@
 /**
- * EraseRecords: a broker removes from its disks what some topics have deleted already. It is sent to
- * every broker, because followers and former replicas have the records too.
+ * EraseRecords: asks a broker to remove from its disks the records that the given topics have
+ * already deleted. It is sent to every broker, because followers and former replicas have the
+ * records too.
  */
 import { array, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

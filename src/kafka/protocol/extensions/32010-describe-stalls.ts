@@ -1,6 +1,6 @@
 /**
- * DescribeStalls: what a broker knows of disks that hang or are slow, and of stalled commits. It
- * answers from memory, also while it is fenced.
+ * DescribeStalls: asks a broker which disks hang or are slow, and which commits are stalled. The
+ * broker answers from memory, also while it is fenced.
  */
 import { array, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

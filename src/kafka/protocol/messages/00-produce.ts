@@ -1,17 +1,17 @@
 /**
- * Produce: appends record batches to partitions that this broker leads, at most one batch per
- * partition.
+ * Request and response schemas of Produce, which appends record batches to partitions that this
+ * broker leads, at most one batch per partition.
  *
- * - 3 is the oldest served: transactional id, batches of format 2 only. 0 to 2 are advertised,
- *   see ProduceApi.
- * - 5: log start offset in the response.
- * - 7: zstd is allowed.
- * - 8: which records were refused, and why.
- * - 9: flexible.
- * - 10: on NOT_LEADER_OR_FOLLOWER the response names the leader and where it listens (KIP-951).
- * - 11: TRANSACTION_ABORTABLE may be answered (KIP-890).
- * - 12: in a transaction, producing also adds the partition to it (KIP-890).
- * - 13: topic ids instead of names (KIP-516).
+ * - Version 3 is the oldest served. It has a transactional id, and only batches of format 2.
+ *   Versions 0 to 2 are advertised too: see ProduceApi.
+ * - Version 5 adds the log start offset to the response.
+ * - Version 7 allows zstd.
+ * - Version 8 reports which records were refused, and why.
+ * - Version 9 switches to the flexible encoding.
+ * - Version 10 names the leader and its endpoint with NOT_LEADER_OR_FOLLOWER (KIP-951).
+ * - Version 11 may return TRANSACTION_ABORTABLE (KIP-890).
+ * - Version 12 also adds the partition to the producer's transaction (KIP-890).
+ * - Version 13 identifies topics by id instead of name (KIP-516).
  */
 import {
   array,

@@ -1,21 +1,22 @@
 /**
- * Fetch: reads batches of partitions; consumers, followers and observers of the metadata log all
- * use it.
+ * Request and response schemas of Fetch, which reads record batches from partitions. Consumers,
+ * followers and observers of the metadata log all send it.
  *
- * - 4 is the oldest served: batches of format 2, isolation level, aborted transactions.
- * - 5: log start offset on both sides.
- * - 7: incremental fetch sessions (KIP-227).
- * - 9: the leader epoch the sender believes in (KIP-320).
- * - 10: zstd may be in the answer.
- * - 11: fetching from the nearest replica by rack (KIP-392).
- * - 12: flexible; divergence is found by the epoch of the last fetched batch; the leader and a
- *   snapshot to load may be in the answer (KIP-595).
- * - 13: topic ids instead of names (KIP-516).
- * - 14: OFFSET_MOVED_TO_TIERED_STORAGE may be answered (KIP-405).
- * - 15: a follower names its broker epoch (KIP-903).
- * - 16: where the leader listens (KIP-951).
- * - 17: directory id of the sender (KIP-853).
- * - 18: high watermark that the sender knows (KIP-1166).
+ * - Version 4 is the oldest served. It has batches of format 2, the isolation level and aborted
+ *   transactions.
+ * - Version 5 adds the log start offset to the request and the response.
+ * - Version 7 adds incremental fetch sessions (KIP-227).
+ * - Version 9 adds the leader epoch that the sender knows (KIP-320).
+ * - Version 10 may return zstd batches.
+ * - Version 11 lets consumers fetch from the nearest replica, by rack (KIP-392).
+ * - Version 12 switches to the flexible encoding, and detects diverging logs by the epoch of the
+ *   last fetched batch. The response may name the leader, and a snapshot to load (KIP-595).
+ * - Version 13 identifies topics by id instead of name (KIP-516).
+ * - Version 14 may return OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405).
+ * - Version 15 adds the follower's broker epoch (KIP-903).
+ * - Version 16 adds the leader's endpoint to the response (KIP-951).
+ * - Version 17 adds the sender's directory id (KIP-853).
+ * - Version 18 adds the high watermark that the sender knows (KIP-1166).
  */
 import { INT32_MAX, INT64_MAX } from '#foundation/base'
 import {

@@ -1,17 +1,17 @@
 /**
- * ListOffsets: the offset of a timestamp, or of a place in the log that a negative timestamp
- * names.
+ * Request and response schemas of ListOffsets, which looks up a partition's offset by timestamp.
+ * Negative timestamps stand for special positions, such as the start and the end of the log.
  *
- * - 1 is the oldest served: one offset per partition, with its timestamp.
- * - 2: isolation level.
- * - 4: leader epochs on both sides (KIP-320).
- * - 5: OFFSET_NOT_AVAILABLE may be answered.
- * - 6: flexible.
- * - 7: -3, the record with the greatest timestamp (KIP-734).
- * - 8: -4, the start of what is on local disks (KIP-405).
- * - 9: -5, the last offset in remote storage (KIP-1005).
- * - 10: a timeout, because remote storage may have to be asked (KIP-1075).
- * - 11: -6, the first offset still to be uploaded (KIP-1023).
+ * - Version 1 is the oldest served. It returns one offset per partition, with its timestamp.
+ * - Version 2 adds the isolation level.
+ * - Version 4 adds leader epochs to the request and the response (KIP-320).
+ * - Version 5 may return OFFSET_NOT_AVAILABLE.
+ * - Version 6 switches to the flexible encoding.
+ * - Version 7 adds timestamp -3: the record with the greatest timestamp (KIP-734).
+ * - Version 8 adds timestamp -4: the first offset on local disks (KIP-405).
+ * - Version 9 adds timestamp -5: the last offset in remote storage (KIP-1005).
+ * - Version 10 adds a timeout, because the broker may have to ask remote storage (KIP-1075).
+ * - Version 11 adds timestamp -6: the first offset that is still to be uploaded (KIP-1023).
  */
 import { array, field, int16, int32, int64, int8, message, string } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

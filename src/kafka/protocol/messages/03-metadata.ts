@@ -1,17 +1,20 @@
 /**
- * Metadata: brokers, topics, partitions and their leaders. The first thing a client asks.
+ * Request and response schemas of Metadata, which lists brokers, topics, partitions and their
+ * leaders. It is the first thing that a client asks for.
  *
- * - 0: an empty list of topics means all of them; from 1 on null means all and empty none.
- * - 1: racks, controller, internal topics. 2: cluster id.
- * - 4: the client says whether asking may create a topic.
- * - 5: offline replicas.
- * - 7: leader epochs.
- * - 8: authorized operations; those of the cluster only up to 10, DescribeCluster has them since
- *   (KIP-700).
- * - 9: flexible.
- * - 10: topic ids in the response; in the request they count only from 12 on.
- * - 12: topics may be asked for by id.
- * - 13: an error for the whole response.
+ * - Version 0 takes an empty list of topics as all topics. In later versions null means all, and an
+ *   empty list none.
+ * - Version 1 adds racks, the controller's id, and a flag for internal topics.
+ * - Version 2 adds the cluster id.
+ * - Version 4 lets the client say whether the request may create missing topics.
+ * - Version 5 adds offline replicas.
+ * - Version 7 adds leader epochs.
+ * - Version 8 adds authorized operations. Those of the cluster move to DescribeCluster after
+ *   version 10 (KIP-700).
+ * - Version 9 switches to the flexible encoding.
+ * - Version 10 adds topic ids. Those in the request count only from version 12 on.
+ * - Version 12 can ask for topics by id.
+ * - Version 13 adds a top-level error code.
  */
 import { INT32_MIN } from '#foundation/base'
 import { array, bool, field, int16, int32, message, nullable, string, uuid } from '#kafka/codec'

@@ -1,14 +1,14 @@
 /**
- * OffsetCommit: stores how far a group has read.
+ * Request and response schemas of OffsetCommit, which stores a group's committed offsets.
  *
- * - 2 is the oldest served: generation and member id, retention time.
- * - 5: the retention time is the broker's alone.
- * - 6: leader epoch of the committed offset (KIP-320).
- * - 7: static members (KIP-345).
- * - 8: flexible.
- * - 9: groups of the consumer protocol, whose member epoch takes the place of the generation;
- *   STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND may be answered (KIP-848).
- * - 10: topic ids instead of names (KIP-848).
+ * - Version 2 is the oldest served. It has the generation, the member id and a retention time.
+ * - Version 5 drops the retention time, so only the broker's setting counts.
+ * - Version 6 adds the leader epoch of the committed offset (KIP-320).
+ * - Version 7 adds static members (KIP-345).
+ * - Version 8 switches to the flexible encoding.
+ * - Version 9 supports groups of the consumer protocol, whose member epoch replaces the generation.
+ *   It may return STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND (KIP-848).
+ * - Version 10 identifies topics by id instead of name (KIP-848).
  */
 import { array, field, int16, int32, int64, message, nullable, string, uuid } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

@@ -1,13 +1,14 @@
 /**
- * OffsetFetch: how far a group has read.
+ * Request and response schemas of OffsetFetch, which reads a group's committed offsets.
  *
- * - 1 is the oldest served. 2: null asks for all topics; an error for the whole response.
- * - 5: leader epoch of the committed offset.
- * - 6: flexible.
- * - 7: a reader may insist on offsets that no open transaction can still change (KIP-447).
- * - 8: several groups at once, each with its own error.
- * - 9: members of the consumer protocol name themselves (KIP-848).
- * - 10: topic ids instead of names (KIP-848).
+ * - Version 1 is the oldest served.
+ * - Version 2 takes null for all topics, and adds a top-level error code.
+ * - Version 5 adds the leader epoch of the committed offset.
+ * - Version 6 switches to the flexible encoding.
+ * - Version 7 can require stable offsets, which no open transaction can still change (KIP-447).
+ * - Version 8 asks for several groups at once, each with its own error code.
+ * - Version 9 adds the member id and member epoch of the consumer protocol (KIP-848).
+ * - Version 10 identifies topics by id instead of name (KIP-848).
  */
 import {
   array,

@@ -1,11 +1,12 @@
 /**
- * FindCoordinator: which broker coordinates a group, a transaction or a share partition.
+ * Request and response schemas of FindCoordinator, which finds the broker that coordinates a group,
+ * a transaction or a share-partition.
  *
- * - 1: key types, error messages.
- * - 3: flexible.
- * - 4: several keys at once, each with its own answer (KIP-699).
- * - 5: TRANSACTION_ABORTABLE may be answered (KIP-890).
- * - 6: share groups; their key is `groupId:topicId:partition` (KIP-932).
+ * - Version 1 adds key types and error messages.
+ * - Version 3 switches to the flexible encoding.
+ * - Version 4 looks up several keys at once, each with its own result (KIP-699).
+ * - Version 5 may return TRANSACTION_ABORTABLE (KIP-890).
+ * - Version 6 supports share groups, whose key is `groupId:topicId:partition` (KIP-932).
  */
 import { array, field, int16, int32, int8, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,15 +1,16 @@
 /**
- * JoinGroup: becomes a member of a group of the classic protocol; the answer comes when the
- * rebalance has gathered everybody.
+ * Request and response schemas of JoinGroup, which adds a member to a group of the classic
+ * protocol. The response waits until the rebalance has gathered all members.
  *
- * - 1: rebalance timeout, before that the session timeout serves for both.
- * - 4: a new member is first sent away with the member id it shall use (MEMBER_ID_REQUIRED,
- *   KIP-394).
- * - 5: static members (KIP-345).
- * - 6: flexible.
- * - 7: the response names the protocol type, and no protocol if there was an error (KIP-559).
- * - 8: why the member joins (KIP-800).
- * - 9: the leader may be told not to assign anew (KIP-814).
+ * - Version 1 adds the rebalance timeout. Version 0 uses the session timeout for it.
+ * - Version 4 first refuses a new member with MEMBER_ID_REQUIRED, and gives it the member id to
+ *   retry with (KIP-394).
+ * - Version 5 adds static members (KIP-345).
+ * - Version 6 switches to the flexible encoding.
+ * - Version 7 adds the protocol type to the response, whose protocol name is null after an error
+ *   (KIP-559).
+ * - Version 8 adds the member's reason for joining (KIP-800).
+ * - Version 9 can tell the group's leader to skip the assignment (KIP-814).
  */
 import {
   array,

@@ -1,8 +1,9 @@
 /**
- * Heartbeat: a member of a classic group is alive, and learns of rebalances.
+ * Request and response schemas of Heartbeat, which keeps a member of a classic group alive, and
+ * tells it of rebalances.
  *
- * - 3: static members (KIP-345).
- * - 4: flexible.
+ * - Version 3 adds static members (KIP-345).
+ * - Version 4 switches to the flexible encoding.
  */
 import { field, int16, int32, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

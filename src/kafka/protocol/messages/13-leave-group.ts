@@ -1,9 +1,9 @@
 /**
- * LeaveGroup: members leave a classic group.
+ * Request and response schemas of LeaveGroup, which removes members from a classic group.
  *
- * - 3: several members at once, by member id or group instance id (KIP-345).
- * - 4: flexible.
- * - 5: why they leave (KIP-800).
+ * - Version 3 removes several members at once, by member id or group instance id (KIP-345).
+ * - Version 4 switches to the flexible encoding.
+ * - Version 5 adds each member's reason for leaving (KIP-800).
  */
 import { array, field, int16, int32, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

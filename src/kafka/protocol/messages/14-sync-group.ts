@@ -1,9 +1,10 @@
 /**
- * SyncGroup: the leader hands in the assignment of a classic group, everybody gets their part.
+ * Request and response schemas of SyncGroup, which takes a classic group's assignment from its
+ * leader, and gives each member its share.
  *
- * - 3: static members (KIP-345).
- * - 4: flexible.
- * - 5: protocol type and name are checked on both sides (KIP-559).
+ * - Version 3 adds static members (KIP-345).
+ * - Version 4 switches to the flexible encoding.
+ * - Version 5 adds the protocol type and name, which both broker and client check (KIP-559).
  */
 import { array, bytes, field, int16, int32, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

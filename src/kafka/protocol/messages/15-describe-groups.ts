@@ -1,10 +1,12 @@
 /**
- * DescribeGroups: state and members of classic groups.
+ * Request and response schemas of DescribeGroups, which returns the state and the members of
+ * classic groups.
  *
- * - 3: authorized operations.
- * - 4: static members (KIP-345).
- * - 5: flexible.
- * - 6: an unknown group is GROUP_ID_NOT_FOUND; before, it was described as dead (KIP-1043).
+ * - Version 3 adds authorized operations.
+ * - Version 4 adds static members (KIP-345).
+ * - Version 5 switches to the flexible encoding.
+ * - Version 6 returns GROUP_ID_NOT_FOUND for an unknown group, which earlier versions describe as
+ *   dead (KIP-1043).
  */
 import { INT32_MIN } from '#foundation/base'
 import {

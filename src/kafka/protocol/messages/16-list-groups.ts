@@ -1,9 +1,9 @@
 /**
- * ListGroups: the groups that this broker coordinates.
+ * Request and response schemas of ListGroups, which lists the groups that this broker coordinates.
  *
- * - 3: flexible.
- * - 4: filter by state, and the state of each group (KIP-518).
- * - 5: filter by type, and the type of each group (KIP-848).
+ * - Version 3 switches to the flexible encoding.
+ * - Version 4 adds each group's state, and a filter by state (KIP-518).
+ * - Version 5 adds each group's type, and a filter by type (KIP-848).
  */
 import { array, field, int16, int32, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,10 +1,10 @@
 /**
- * SaslHandshake: agrees on a SASL mechanism.
+ * Request and response schemas of SaslHandshake, which selects the SASL mechanism of a connection.
  *
- * - 1: the tokens travel in SaslAuthenticate; after version 0 they travel as bare length-prefixed
- *   bytes.
+ * - Version 0 is followed by SASL tokens as bare length-prefixed bytes.
+ * - Version 1 is followed by SASL tokens in SaslAuthenticate requests.
  *
- * It never becomes flexible: clients before 2.5 would choose a wrong version (KAFKA-9577).
+ * No version will be flexible: clients before 2.5 would choose a wrong version (KAFKA-9577).
  */
 import { array, int16, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,15 +1,16 @@
 /**
- * ApiVersions: which APIs and versions a broker serves, and its features. The first request on a
- * connection, also before authentication.
+ * Request and response schemas of ApiVersions, which lists the APIs and versions that a broker
+ * serves, and its features. It is the first request on a connection, even before authentication.
  *
- * - 3: flexible, but never the header of the response; the client names itself (KIP-511);
- *   features (KIP-584).
- * - 4: supported features may begin at version 0; before, those are left out (KAFKA-17011).
- * - 5: the client names the cluster and node it means to reach, and a wrong one is answered with
+ * - Version 3 switches to the flexible encoding, except for the response header. It adds the
+ *   client's software name and version (KIP-511), and features (KIP-584).
+ * - Version 4 also lists supported features whose range begins at 0, which earlier versions omit
+ *   (KAFKA-17011).
+ * - Version 5 adds the cluster and node that the client means to reach. Any other node returns
  *   REBOOTSTRAP_REQUIRED (KIP-1242).
  *
- * A version that the broker does not know is answered in version 0 with UNSUPPORTED_VERSION and
- * the range of this API.
+ * A broker answers an unknown version in version 0, with UNSUPPORTED_VERSION and its range of
+ * versions for this API.
  */
 import { array, bool, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,12 +1,13 @@
 /**
- * CreateTopics: creates topics, or only checks whether they could be.
+ * Request and response schemas of CreateTopics, which creates topics, or only validates the
+ * request.
  *
- * - 2 is the oldest served.
- * - 4: -1 means the broker's default for partitions and replication factor (KIP-464).
- * - 5: flexible; the response shows partitions, replication factor and configs of the new topic
- *   (KIP-525).
- * - 6: THROTTLING_QUOTA_EXCEEDED may be answered (KIP-599).
- * - 7: topic id in the response.
+ * - Version 2 is the oldest served.
+ * - Version 4 takes -1 for the broker's default partition count and replication factor (KIP-464).
+ * - Version 5 switches to the flexible encoding, and returns the new topic's partition count,
+ *   replication factor and configuration (KIP-525).
+ * - Version 6 may return THROTTLING_QUOTA_EXCEEDED (KIP-599).
+ * - Version 7 adds the topic id to the response.
  */
 import {
   array,

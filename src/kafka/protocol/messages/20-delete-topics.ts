@@ -1,10 +1,11 @@
 /**
- * DeleteTopics: deletes topics.
+ * Request and response schemas of DeleteTopics, which deletes topics.
  *
- * - 1 is the oldest served. 3: TOPIC_DELETION_DISABLED may be answered.
- * - 4: flexible.
- * - 5: error messages; THROTTLING_QUOTA_EXCEEDED may be answered (KIP-599).
- * - 6: each topic by name or by id.
+ * - Version 1 is the oldest served.
+ * - Version 3 may return TOPIC_DELETION_DISABLED.
+ * - Version 4 switches to the flexible encoding.
+ * - Version 5 adds error messages, and may return THROTTLING_QUOTA_EXCEEDED (KIP-599).
+ * - Version 6 identifies each topic by name or by id.
  */
 import { ZERO_UUID } from '#foundation/base'
 import { array, field, int16, int32, message, nullable, string, text, uuid } from '#kafka/codec'

@@ -1,7 +1,8 @@
 /**
- * DeleteRecords: moves the start of partitions forward, which deletes the earlier records.
+ * Request and response schemas of DeleteRecords, which advances the log start offset of partitions,
+ * and so deletes the earlier records.
  *
- * - 2: flexible.
+ * Version 2 switches to the flexible encoding.
  */
 import { array, field, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

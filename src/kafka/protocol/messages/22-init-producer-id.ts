@@ -1,11 +1,13 @@
 /**
- * InitProducerId: gives a producer its id and epoch; a transactional producer also fences its
- * predecessor.
+ * Request and response schemas of InitProducerId, which gives a producer its id and epoch. For a
+ * transactional producer it also fences the predecessor.
  *
- * - 2: flexible.
- * - 3: a producer may go on with the id and epoch it has (KIP-360).
- * - 4: PRODUCER_FENCED may be answered. 5: TRANSACTION_ABORTABLE may be answered (KIP-890).
- * - 6: two-phase commit (KIP-939); not stable yet, so neither advertised nor accepted.
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 lets a producer send its current id and epoch, to continue with them (KIP-360).
+ * - Version 4 may return PRODUCER_FENCED.
+ * - Version 5 may return TRANSACTION_ABORTABLE (KIP-890).
+ * - Version 6 adds two-phase commit (KIP-939). It is not stable yet, so it is neither advertised
+ *   nor accepted.
  */
 import { bool, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

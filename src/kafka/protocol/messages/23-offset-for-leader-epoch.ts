@@ -1,10 +1,10 @@
 /**
- * OffsetForLeaderEpoch: where an epoch ends, by which consumers and followers find out whether
- * their log diverges (KIP-279, KIP-320).
+ * Request and response schemas of OffsetForLeaderEpoch, which returns the end offset of a leader
+ * epoch. Consumers and followers use it to detect that their log diverges (KIP-279, KIP-320).
  *
- * - 2 is the oldest served.
- * - 3: replica id.
- * - 4: flexible.
+ * - Version 2 is the oldest served.
+ * - Version 3 adds the replica id.
+ * - Version 4 switches to the flexible encoding.
  */
 import { array, field, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

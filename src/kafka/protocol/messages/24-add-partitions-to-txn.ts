@@ -1,10 +1,12 @@
 /**
- * AddPartitionsToTxn: adds partitions to a transaction, or asks whether they are in it.
+ * Request and response schemas of AddPartitionsToTxn, which adds partitions to a transaction, or
+ * verifies that they are in it.
  *
- * - 2: PRODUCER_FENCED may be answered.
- * - 3: flexible; the last version for clients.
- * - 4: for brokers: several transactions at once, and asking only (KIP-890).
- * - 5: TRANSACTION_ABORTABLE may be answered (KIP-890).
+ * - Version 2 may return PRODUCER_FENCED.
+ * - Version 3 switches to the flexible encoding, and is the last one for clients.
+ * - Version 4 is for brokers. It holds several transactions, and can verify without adding
+ *   (KIP-890).
+ * - Version 5 may return TRANSACTION_ABORTABLE (KIP-890).
  */
 import { array, bool, field, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,9 +1,10 @@
 /**
- * AddOffsetsToTxn: adds the offsets of a group to a transaction.
+ * Request and response schemas of AddOffsetsToTxn, which adds the offsets of a group to a
+ * transaction.
  *
- * - 2: PRODUCER_FENCED may be answered.
- * - 3: flexible.
- * - 4: TRANSACTION_ABORTABLE may be answered (KIP-890).
+ * - Version 2 may return PRODUCER_FENCED.
+ * - Version 3 switches to the flexible encoding.
+ * - Version 4 may return TRANSACTION_ABORTABLE (KIP-890).
  */
 import { field, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

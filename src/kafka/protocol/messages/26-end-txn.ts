@@ -1,10 +1,11 @@
 /**
- * EndTxn: commits or aborts a transaction.
+ * Request and response schemas of EndTxn, which commits or aborts a transaction.
  *
- * - 2: PRODUCER_FENCED may be answered.
- * - 3: flexible.
- * - 4: TRANSACTION_ABORTABLE may be answered (KIP-890).
- * - 5: every transaction raises the producer epoch, and the response tells it (KIP-890).
+ * - Version 2 may return PRODUCER_FENCED.
+ * - Version 3 switches to the flexible encoding.
+ * - Version 4 may return TRANSACTION_ABORTABLE (KIP-890).
+ * - Version 5 raises the producer epoch with every transaction, and returns the new epoch
+ *   (KIP-890).
  */
 import { bool, field, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,9 +1,9 @@
 /**
- * WriteTxnMarkers: the transaction coordinator has commit and abort markers written to the
- * partitions of transactions.
+ * Request and response schemas of WriteTxnMarkers, which a transaction coordinator sends to have
+ * commit and abort markers written to the partitions of transactions.
  *
- * - 1 is the oldest served; flexible.
- * - 2: version of the transaction protocol (KIP-1228).
+ * - Version 1 is the oldest served, and is flexible.
+ * - Version 2 adds the version of the transaction protocol (KIP-1228).
  */
 import { array, bool, field, int16, int32, int64, int8, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

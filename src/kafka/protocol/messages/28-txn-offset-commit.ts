@@ -1,11 +1,14 @@
 /**
- * TxnOffsetCommit: stores how far a group has read, as part of a transaction.
+ * Request and response schemas of TxnOffsetCommit, which commits a group's offsets as part of a
+ * transaction.
  *
- * - 2: leader epoch of the committed offset.
- * - 3: flexible; the member of the group and its generation (KIP-447).
- * - 4: TRANSACTION_ABORTABLE may be answered (KIP-890).
- * - 5: also adds the group to the transaction (KIP-890).
- * - 6: topic ids instead of names; groups of the consumer protocol (KIP-1319).
+ * - Version 2 adds the leader epoch of the committed offset.
+ * - Version 3 switches to the flexible encoding, and adds the group member and its generation
+ *   (KIP-447).
+ * - Version 4 may return TRANSACTION_ABORTABLE (KIP-890).
+ * - Version 5 also adds the group to the transaction (KIP-890).
+ * - Version 6 identifies topics by id instead of name, and supports groups of the consumer protocol
+ *   (KIP-1319).
  */
 import { array, field, int16, int32, int64, message, nullable, string, uuid } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

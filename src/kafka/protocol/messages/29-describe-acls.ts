@@ -1,9 +1,9 @@
 /**
- * DescribeAcls: the access rules that match a filter.
+ * Request and response schemas of DescribeAcls, which lists the ACLs that match a filter.
  *
- * - 1 is the oldest served: pattern types (KIP-290).
- * - 2: flexible.
- * - 3: users as resources (KIP-373).
+ * - Version 1 is the oldest served. It has pattern types (KIP-290).
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 adds users as a resource type (KIP-373).
  */
 import { array, field, int16, int32, int8, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

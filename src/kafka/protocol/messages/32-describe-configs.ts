@@ -1,10 +1,10 @@
 /**
- * DescribeConfigs: configuration of topics, brokers and other resources, with where each value
- * comes from.
+ * Request and response schemas of DescribeConfigs, which returns the configuration of topics,
+ * brokers and other resources.
  *
- * - 1 is the oldest served: source and synonyms of each value (KIP-226).
- * - 3: type and documentation (KIP-569).
- * - 4: flexible.
+ * - Version 1 is the oldest served. It has the source and the synonyms of each value (KIP-226).
+ * - Version 3 adds each key's type and documentation (KIP-569).
+ * - Version 4 switches to the flexible encoding.
  */
 import {
   array,

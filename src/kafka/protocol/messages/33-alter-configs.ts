@@ -1,8 +1,8 @@
 /**
- * AlterConfigs: replaces the whole dynamic configuration of resources. IncrementalAlterConfigs is
- * its successor.
+ * Request and response schemas of AlterConfigs, which replaces the whole dynamic configuration of
+ * resources. IncrementalAlterConfigs is its successor.
  *
- * - 2: flexible.
+ * Version 2 switches to the flexible encoding.
  */
 import {
   array,

@@ -1,7 +1,9 @@
 /**
- * AlterReplicaLogDirs: moves replicas between the log directories of this broker (KIP-113).
+ * Request and response schemas of AlterReplicaLogDirs, which moves replicas between the log
+ * directories of this broker (KIP-113).
  *
- * - 1 is the oldest served. 2: flexible.
+ * - Version 1 is the oldest served.
+ * - Version 2 switches to the flexible encoding.
  */
 import { array, field, int16, int32, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

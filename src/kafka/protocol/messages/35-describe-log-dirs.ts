@@ -1,10 +1,12 @@
 /**
- * DescribeLogDirs: size and lag of replicas by log directory.
+ * Request and response schemas of DescribeLogDirs, which returns the size and lag of the replicas
+ * in each log directory.
  *
- * - 1 is the oldest served. 2: flexible.
- * - 3: an error for the whole response.
- * - 4: size and free space of the volume (KIP-827).
- * - 5: whether the directory takes no new replicas.
+ * - Version 1 is the oldest served.
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 adds a top-level error code.
+ * - Version 4 adds the volume's size and free space (KIP-827).
+ * - Version 5 says whether the directory is cordoned, and so takes no new replicas.
  */
 import { array, bool, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

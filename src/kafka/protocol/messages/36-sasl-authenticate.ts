@@ -1,8 +1,9 @@
 /**
- * SaslAuthenticate: carries the tokens of a SASL exchange, after SaslHandshake 1.
+ * Request and response schemas of SaslAuthenticate, which carries the tokens of a SASL exchange
+ * after version 1 of SaslHandshake.
  *
- * - 1: after how long the client must authenticate again (KIP-368).
- * - 2: flexible.
+ * - Version 1 adds the session lifetime, within which the client must authenticate again (KIP-368).
+ * - Version 2 switches to the flexible encoding.
  */
 import { bytes, field, int16, int64, message, nullable, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,8 +1,8 @@
 /**
- * CreatePartitions: adds partitions to topics.
+ * Request and response schemas of CreatePartitions, which adds partitions to topics.
  *
- * - 2: flexible.
- * - 3: THROTTLING_QUOTA_EXCEEDED may be answered (KIP-599).
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 may return THROTTLING_QUOTA_EXCEEDED (KIP-599).
  */
 import { array, bool, field, int16, int32, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

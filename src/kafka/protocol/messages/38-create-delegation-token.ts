@@ -1,8 +1,10 @@
 /**
- * CreateDelegationToken: creates a token with which somebody else may act for its owner (KIP-48).
+ * Request and response schemas of CreateDelegationToken, which creates a token with which somebody
+ * else may act for its owner (KIP-48).
  *
- * - 1 is the oldest served. 2: flexible.
- * - 3: one principal may create tokens for another (KIP-373).
+ * - Version 1 is the oldest served.
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 lets one principal create tokens for another (KIP-373).
  */
 import { array, bytes, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

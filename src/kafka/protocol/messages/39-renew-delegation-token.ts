@@ -1,7 +1,9 @@
 /**
- * RenewDelegationToken: lets a token expire later.
+ * Request and response schemas of RenewDelegationToken, which postpones the expiry of a delegation
+ * token.
  *
- * - 1 is the oldest served. 2: flexible.
+ * - Version 1 is the oldest served.
+ * - Version 2 switches to the flexible encoding.
  */
 import { bytes, field, int16, int32, int64, message } from '#kafka/codec'
 import { defineApi } from '../api.ts'

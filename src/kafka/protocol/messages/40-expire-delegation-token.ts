@@ -1,7 +1,9 @@
 /**
- * ExpireDelegationToken: lets a token expire sooner, or at once.
+ * Request and response schemas of ExpireDelegationToken, which makes a delegation token expire
+ * sooner, or at once.
  *
- * - 1 is the oldest served. 2: flexible.
+ * - Version 1 is the oldest served.
+ * - Version 2 switches to the flexible encoding.
  */
 import { bytes, field, int16, int32, int64, message } from '#kafka/codec'
 import { defineApi } from '../api.ts'

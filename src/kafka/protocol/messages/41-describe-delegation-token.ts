@@ -1,8 +1,10 @@
 /**
- * DescribeDelegationToken: the tokens of owners.
+ * Request and response schemas of DescribeDelegationToken, which lists the delegation tokens of the
+ * given owners.
  *
- * - 1 is the oldest served. 2: flexible.
- * - 3: who asked for the token (KIP-373).
+ * - Version 1 is the oldest served.
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 adds the principal that requested each token (KIP-373).
  */
 import { array, bytes, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,8 +1,8 @@
 /**
- * DeleteGroups: deletes groups without members.
+ * Request and response schemas of DeleteGroups, which deletes groups that have no members.
  *
- * - 2: flexible.
- * - 3: error messages.
+ * - Version 2 switches to the flexible encoding.
+ * - Version 3 adds error messages.
  */
 import { array, field, int16, int32, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,8 +1,9 @@
 /**
- * ElectLeaders: makes the preferred replica leader, or any replica where none in sync is left.
+ * Request and response schemas of ElectLeaders, which makes the preferred replica a partition's
+ * leader, or any replica if no in-sync replica is left.
  *
- * - 1: unclean elections, an error for the whole response (KIP-460).
- * - 2: flexible.
+ * - Version 1 adds unclean elections and a top-level error code (KIP-460).
+ * - Version 2 switches to the flexible encoding.
  */
 import { array, field, int16, int32, int8, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,8 +1,8 @@
 /**
- * IncrementalAlterConfigs: sets, deletes, appends to and subtracts from single configuration
- * values (KIP-339).
+ * Request and response schemas of IncrementalAlterConfigs, which sets, deletes, appends to and
+ * subtracts from single configuration values (KIP-339).
  *
- * - 1: flexible.
+ * Version 1 switches to the flexible encoding.
  */
 import {
   array,

@@ -1,7 +1,8 @@
 /**
- * AlterPartitionReassignments: begins and cancels moves of partitions (KIP-455).
+ * Request and response schemas of AlterPartitionReassignments, which starts and cancels partition
+ * reassignments (KIP-455).
  *
- * - 1: the replication factor may be held fixed.
+ * Version 1 can forbid a change of the replication factor.
  */
 import { array, bool, field, int16, int32, message, nullable, string, text } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

@@ -1,5 +1,6 @@
 /**
- * ListPartitionReassignments: moves of partitions under way (KIP-455).
+ * Request and response schemas of ListPartitionReassignments, which lists the partition
+ * reassignments in progress (KIP-455).
  */
 import { array, field, int16, int32, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

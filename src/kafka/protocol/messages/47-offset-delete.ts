@@ -1,6 +1,6 @@
 /**
- * OffsetDelete: forgets how far a group has read in partitions it is not subscribed to (KIP-496).
- * Never flexible.
+ * Request and response schemas of OffsetDelete, which deletes a group's committed offsets for
+ * topics to which it is not subscribed (KIP-496). No version is flexible.
  */
 import { array, field, int16, int32, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,7 +1,8 @@
 /**
- * DescribeClientQuotas: quotas that match a filter (KIP-546).
+ * Request and response schemas of DescribeClientQuotas, which lists the client quotas that match a
+ * filter (KIP-546).
  *
- * - 1: flexible.
+ * Version 1 switches to the flexible encoding.
  */
 import {
   array,

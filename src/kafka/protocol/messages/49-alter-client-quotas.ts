@@ -1,7 +1,8 @@
 /**
- * AlterClientQuotas: sets and removes quotas (KIP-546).
+ * Request and response schemas of AlterClientQuotas, which sets and removes client quotas
+ * (KIP-546).
  *
- * - 1: flexible.
+ * Version 1 switches to the flexible encoding.
  */
 import {
   array,

@@ -1,5 +1,6 @@
 /**
- * DescribeUserScramCredentials: which SCRAM mechanisms users have, never the secrets (KIP-554).
+ * Request and response schemas of DescribeUserScramCredentials, which lists the SCRAM mechanisms of
+ * users, but never their secrets (KIP-554).
  */
 import { array, field, int16, int32, int8, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

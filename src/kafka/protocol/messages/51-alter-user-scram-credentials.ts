@@ -1,5 +1,6 @@
 /**
- * AlterUserScramCredentials: sets and removes SCRAM credentials, salted by the client (KIP-554).
+ * Request and response schemas of AlterUserScramCredentials, which sets and removes SCRAM
+ * credentials. The client salts the passwords (KIP-554).
  */
 import {
   array,

@@ -1,8 +1,9 @@
 /**
- * Vote: a candidate asks for the vote of a quorum's member (KIP-595).
+ * Request and response schemas of Vote, which a KRaft candidate sends to ask a voter for its vote
+ * (KIP-595).
  *
- * - 1: the voter is named by id and directory id (KIP-853).
- * - 2: asking first whether an election could be won (KIP-996).
+ * - Version 1 identifies the voter by its id and directory id (KIP-853).
+ * - Version 2 adds pre-votes, which ask whether an election could be won (KIP-996).
  */
 import {
   array,

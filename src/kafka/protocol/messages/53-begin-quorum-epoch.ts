@@ -1,7 +1,9 @@
 /**
- * BeginQuorumEpoch: a new leader of a quorum tells its members (KIP-595).
+ * Request and response schemas of BeginQuorumEpoch, which a new KRaft leader sends to announce its
+ * epoch to the quorum (KIP-595).
  *
- * - 1: flexible; voter directory id, and where the leader listens (KIP-853).
+ * Version 1 switches to the flexible encoding, and adds the voter's directory id and the leader's
+ * endpoints (KIP-853).
  */
 import { array, field, int16, int32, message, nullable, string, uint16, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

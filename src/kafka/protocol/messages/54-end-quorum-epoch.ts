@@ -1,7 +1,9 @@
 /**
- * EndQuorumEpoch: a leader of a quorum steps down and says who may follow (KIP-595).
+ * Request and response schemas of EndQuorumEpoch, which a KRaft leader sends to resign and to name
+ * its preferred successors (KIP-595).
  *
- * - 1: flexible; candidates by id and directory id, and where the leader listens (KIP-853).
+ * Version 1 switches to the flexible encoding, and adds the successors' directory ids and the
+ * leader's endpoints (KIP-853).
  */
 import { array, field, int16, int32, message, nullable, string, uint16, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

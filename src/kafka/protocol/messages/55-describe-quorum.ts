@@ -1,8 +1,9 @@
 /**
- * DescribeQuorum: leader, voters and observers of a quorum, and how far each has fetched.
+ * Request and response schemas of DescribeQuorum, which returns a KRaft quorum's leader, voters and
+ * observers, and how far each has fetched.
  *
- * - 1: when each replica last fetched and when it was last caught up (KIP-836).
- * - 2: error messages, directory ids, and where the nodes listen (KIP-853).
+ * - Version 1 adds the times at which each replica last fetched and was last caught up (KIP-836).
+ * - Version 2 adds error messages, directory ids and the nodes' endpoints (KIP-853).
  */
 import {
   array,

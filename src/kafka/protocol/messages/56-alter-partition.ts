@@ -1,8 +1,10 @@
 /**
- * AlterPartition: a leader asks the controller to change the ISR (KIP-497).
+ * Request and response schemas of AlterPartition, which a partition's leader sends to ask the
+ * controller to change the ISR (KIP-497).
  *
- * - 2 is the oldest served: topic ids, and new errors for replicas that may not join (KIP-841).
- * - 3: the new ISR comes with broker epochs (KIP-903).
+ * - Version 2 is the oldest served. It has topic ids, and new errors for replicas that may not join
+ *   the ISR (KIP-841).
+ * - Version 3 adds the broker epoch of each member of the new ISR (KIP-903).
  */
 import { array, field, int16, int32, int64, int8, message, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,8 +1,10 @@
 /**
- * UpdateFeatures: raises and lowers the finalized levels of features (KIP-584).
+ * Request and response schemas of UpdateFeatures, which raises and lowers the finalized levels of
+ * features (KIP-584).
  *
- * - 1: kinds of downgrade, checking only (KIP-778).
- * - 2: one error for all, because either every feature is changed or none.
+ * - Version 1 adds safe and unsafe downgrades, and can validate without changing anything
+ *   (KIP-778).
+ * - Version 2 has only a top-level error, because either every feature is changed or none.
  */
 import {
   array,

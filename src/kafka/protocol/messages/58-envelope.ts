@@ -1,6 +1,6 @@
 /**
- * Envelope: a request that a broker forwards to the controller for a client, with the client's
- * principal (KIP-590).
+ * Request and response schemas of Envelope, which wraps a client's request and principal when a
+ * broker forwards the request to the controller (KIP-590).
  */
 import { bytes, field, int16, message, nullable } from '#kafka/codec'
 import { defineApi } from '../api.ts'

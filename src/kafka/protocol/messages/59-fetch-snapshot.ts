@@ -1,7 +1,8 @@
 /**
- * FetchSnapshot: a piece of a snapshot of a quorum's log (KIP-630).
+ * Request and response schemas of FetchSnapshot, which reads a chunk of a snapshot of the KRaft log
+ * (KIP-630).
  *
- * - 1: directory id of the sender, and where the leader listens (KIP-853).
+ * Version 1 adds the sender's directory id and the leader's endpoint (KIP-853).
  */
 import { INT32_MAX } from '#foundation/base'
 import {

@@ -1,8 +1,9 @@
 /**
- * DescribeCluster: brokers or controllers of the cluster (KIP-700).
+ * Request and response schemas of DescribeCluster, which lists the cluster's brokers or controllers
+ * (KIP-700).
  *
- * - 1: controllers, too (KIP-919).
- * - 2: fenced brokers, too (KIP-1073).
+ * - Version 1 can list controllers instead of brokers (KIP-919).
+ * - Version 2 can include fenced brokers (KIP-1073).
  */
 import { INT32_MIN } from '#foundation/base'
 import {

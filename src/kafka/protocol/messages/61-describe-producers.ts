@@ -1,6 +1,6 @@
 /**
- * DescribeProducers: the producers that a partition knows, with their open transactions
- * (KIP-664).
+ * Request and response schemas of DescribeProducers, which lists the producers that a partition
+ * knows, with their open transactions (KIP-664).
  */
 import { array, field, int16, int32, int64, message, nullable, string, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

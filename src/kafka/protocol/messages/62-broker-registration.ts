@@ -1,11 +1,11 @@
 /**
- * BrokerRegistration: a broker reports to the controller after its start and gets its epoch
- * (KIP-631).
+ * Request and response schemas of BrokerRegistration, which a starting broker sends to register
+ * with the controller and get its broker epoch (KIP-631).
  *
- * - 1: migration from ZooKeeper, of no use any more.
- * - 2: ids of the log directories (KIP-858).
- * - 3: the epoch before a clean shutdown (KIP-966).
- * - 4: supported features may begin at version 0 (KAFKA-17011).
+ * - Version 1 adds a flag for the migration from ZooKeeper, which is obsolete.
+ * - Version 2 adds the ids of the log directories (KIP-858).
+ * - Version 3 adds the broker's previous epoch, if it shut down cleanly (KIP-966).
+ * - Version 4 allows supported features whose range begins at 0 (KAFKA-17011).
  */
 import {
   array,

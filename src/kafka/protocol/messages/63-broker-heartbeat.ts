@@ -1,9 +1,9 @@
 /**
- * BrokerHeartbeat: a broker is alive, and learns whether it is fenced and may shut down
- * (KIP-631).
+ * Request and response schemas of BrokerHeartbeat, which tells the controller that a broker is
+ * alive. The response says whether the broker is fenced, and whether it may shut down (KIP-631).
  *
- * - 1: log directories that have failed (KIP-858).
- * - 2: log directories that take no new replicas.
+ * - Version 1 adds the log directories that have failed (KIP-858).
+ * - Version 2 adds the cordoned log directories, which take no new replicas.
  */
 import { array, bool, field, int16, int32, int64, message, nullable, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

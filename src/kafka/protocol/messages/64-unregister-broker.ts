@@ -1,5 +1,6 @@
 /**
- * UnregisterBroker: removes a broker that will not come back (KIP-631).
+ * Request and response schemas of UnregisterBroker, which removes the registration of a broker that
+ * will not come back (KIP-631).
  */
 import { field, int16, int32, message, nullable, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,5 +1,6 @@
 /**
- * DescribeTransactions: state and partitions of transactions (KIP-664).
+ * Request and response schemas of DescribeTransactions, which returns the state and the partitions
+ * of transactions (KIP-664).
  */
 import { array, field, int16, int32, int64, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,8 +1,9 @@
 /**
- * ListTransactions: the transactions that this broker coordinates (KIP-664).
+ * Request and response schemas of ListTransactions, which lists the transactions that this broker
+ * coordinates (KIP-664).
  *
- * - 1: only those that run longer than a given time (KIP-994).
- * - 2: only those whose transactional id matches a regular expression (KIP-1152).
+ * - Version 1 can filter for transactions that have run longer than a given time (KIP-994).
+ * - Version 2 can filter transactional ids by a regular expression (KIP-1152).
  */
 import { array, field, int16, int32, int64, message, nullable, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,5 +1,6 @@
 /**
- * AllocateProducerIds: a broker gets a block of producer ids from the controller (KIP-730).
+ * Request and response schemas of AllocateProducerIds, which a broker sends to get a block of
+ * producer ids from the controller (KIP-730).
  */
 import { field, int16, int32, int64, message } from '#kafka/codec'
 import { defineApi } from '../api.ts'

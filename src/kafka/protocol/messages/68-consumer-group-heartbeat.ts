@@ -1,8 +1,9 @@
 /**
- * ConsumerGroupHeartbeat: joins, stays in and leaves a group of the consumer protocol; the
- * assignment comes with the answers (KIP-848).
+ * Request and response schemas of ConsumerGroupHeartbeat, which a member sends to join, stay in or
+ * leave a group of the consumer protocol. The responses carry its assignment (KIP-848).
  *
- * - 1: subscription by regular expression; members generate their member ids (KIP-1082).
+ * Version 1 adds subscriptions by regular expression, and members generate their own member ids
+ * (KIP-1082).
  */
 import {
   array,

@@ -1,8 +1,8 @@
 /**
- * ConsumerGroupDescribe: state, members and assignments of groups of the consumer protocol
- * (KIP-848).
+ * Request and response schemas of ConsumerGroupDescribe, which returns the state, members and
+ * assignments of groups of the consumer protocol (KIP-848).
  *
- * - 1: whether a member speaks the classic or the consumer protocol (KIP-1099).
+ * Version 1 says whether each member uses the classic or the consumer protocol (KIP-1099).
  */
 import { INT32_MIN } from '#foundation/base'
 import {

@@ -1,6 +1,6 @@
 /**
- * ControllerRegistration: a controller reports its listeners and features to the active
- * controller (KIP-919).
+ * Request and response schemas of ControllerRegistration, which a controller sends to report its
+ * listeners and features to the active controller (KIP-919).
  */
 import {
   array,

@@ -1,5 +1,6 @@
 /**
- * GetTelemetrySubscriptions: which metrics a client shall push, and how often (KIP-714).
+ * Request and response schemas of GetTelemetrySubscriptions, which tells a client which metrics to
+ * push, and how often (KIP-714).
  */
 import { array, bool, field, int16, int32, int8, message, string, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,5 +1,6 @@
 /**
- * PushTelemetry: a client's metrics, in the OTLP format (KIP-714).
+ * Request and response schemas of PushTelemetry, which sends a client's metrics to a broker, in the
+ * OTLP format (KIP-714).
  */
 import { bool, bytes, field, int16, int32, int8, message, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

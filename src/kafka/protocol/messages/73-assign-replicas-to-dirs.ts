@@ -1,4 +1,7 @@
-/** AssignReplicasToDirs: a broker tells the controller which log dir holds a replica (KIP-858). */
+/**
+ * Request and response schemas of AssignReplicasToDirs, which a broker sends to tell the controller
+ * which log directory holds a replica (KIP-858).
+ */
 import { array, field, int16, int32, int64, message, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'
 

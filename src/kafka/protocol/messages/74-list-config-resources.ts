@@ -1,8 +1,9 @@
 /**
- * ListConfigResources: names of the resources that have dynamic configuration.
+ * Request and response schemas of ListConfigResources, which lists the names of the resources that
+ * have dynamic configuration.
  *
- * - 0: only those for client metrics (KIP-714).
- * - 1: any resource type (KIP-1142).
+ * - Version 0 lists only resources for client metrics (KIP-714).
+ * - Version 1 lists resources of any type (KIP-1142).
  */
 import { array, field, int16, int32, int8, message, string } from '#kafka/codec'
 import { defineApi } from '../api.ts'

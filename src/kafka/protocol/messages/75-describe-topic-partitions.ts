@@ -1,6 +1,6 @@
 /**
- * DescribeTopicPartitions: partitions of topics, page by page, with the replicas that could still
- * become leaders (KIP-966).
+ * Request and response schemas of DescribeTopicPartitions, which lists the partitions of topics
+ * page by page, with their eligible leader replicas (KIP-966).
  */
 import { ZERO_UUID } from '#foundation/base'
 import { INT32_MIN } from '#foundation/base'

@@ -1,6 +1,8 @@
 /**
- * ShareGroupHeartbeat: joins, stays in and leaves a share group (KIP-932). Version 0 was a
- * preview.
+ * Request and response schemas of ShareGroupHeartbeat, which a member sends to join, stay in or
+ * leave a share group (KIP-932).
+ *
+ * Version 0 was a preview.
  */
 import {
   array,

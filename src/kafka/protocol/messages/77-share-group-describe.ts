@@ -1,6 +1,8 @@
 /**
- * ShareGroupDescribe: state, members and assignments of share groups (KIP-932). Version 0 was a
- * preview.
+ * Request and response schemas of ShareGroupDescribe, which returns the state, members and
+ * assignments of share groups (KIP-932).
+ *
+ * Version 0 was a preview.
  */
 import { INT32_MIN } from '#foundation/base'
 import {

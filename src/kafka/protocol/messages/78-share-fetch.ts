@@ -1,8 +1,10 @@
 /**
- * ShareFetch: acquires records for a member of a share group, and acknowledges earlier ones
- * (KIP-932). Version 0 was a preview.
+ * Request and response schemas of ShareFetch, which acquires records for a member of a share group,
+ * and acknowledges earlier ones (KIP-932).
  *
- * - 2: how exactly limits are kept (KIP-1206), and prolonging an acquisition (KIP-1222).
+ * - Version 0 was a preview.
+ * - Version 2 adds a strict `maxRecords` mode (KIP-1206) and the renewal of acquisition locks
+ *   (KIP-1222).
  */
 import { INT32_MAX } from '#foundation/base'
 import {

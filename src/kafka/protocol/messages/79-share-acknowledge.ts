@@ -1,7 +1,9 @@
 /**
- * ShareAcknowledge: acknowledges records of a share group (KIP-932). Version 0 was a preview.
+ * Request and response schemas of ShareAcknowledge, which acknowledges records that a member of a
+ * share group has acquired (KIP-932).
  *
- * - 2: prolonging an acquisition (KIP-1222).
+ * - Version 0 was a preview.
+ * - Version 2 adds the renewal of acquisition locks (KIP-1222).
  */
 import {
   array,

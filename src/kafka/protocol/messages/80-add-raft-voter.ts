@@ -1,7 +1,8 @@
 /**
- * AddRaftVoter: adds a controller to the voters (KIP-853).
+ * Request and response schemas of AddRaftVoter, which adds a controller to the KRaft voters
+ * (KIP-853).
  *
- * - 1: the caller may wait for the commit or not.
+ * Version 1 lets the caller choose whether the response waits until the change is committed.
  */
 import {
   array,

@@ -1,5 +1,6 @@
 /**
- * RemoveRaftVoter: removes a controller from the voters (KIP-853).
+ * Request and response schemas of RemoveRaftVoter, which removes a controller from the KRaft voters
+ * (KIP-853).
  */
 import { field, int16, int32, message, nullable, string, text, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,5 +1,6 @@
 /**
- * UpdateRaftVoter: a voter tells the leader where it listens and what it supports (KIP-853).
+ * Request and response schemas of UpdateRaftVoter, which a KRaft voter sends to tell the leader its
+ * endpoints and the KRaft versions that it supports (KIP-853).
  */
 import {
   array,

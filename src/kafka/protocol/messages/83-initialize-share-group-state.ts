@@ -1,6 +1,6 @@
 /**
- * InitializeShareGroupState: a group coordinator has the state of share partitions created
- * (KIP-932).
+ * Request and response schemas of InitializeShareGroupState, which a group coordinator sends to
+ * have the share coordinator create the state of share-partitions (KIP-932).
  */
 import {
   array,

@@ -1,5 +1,6 @@
 /**
- * ReadShareGroupState: a share partition's leader reads its state (KIP-932).
+ * Request and response schemas of ReadShareGroupState, which a share-partition's leader sends to
+ * read its state from the share coordinator (KIP-932).
  */
 import {
   array,

@@ -1,7 +1,8 @@
 /**
- * WriteShareGroupState: a share partition's leader stores its state (KIP-932).
+ * Request and response schemas of WriteShareGroupState, which a share-partition's leader sends to
+ * store its state at the share coordinator (KIP-932).
  *
- * - 1: how many records are done (KIP-1226).
+ * Version 1 adds the number of records whose delivery is complete (KIP-1226).
  */
 import {
   array,

@@ -1,5 +1,6 @@
 /**
- * DeleteShareGroupState: a group coordinator has the state of share partitions removed (KIP-932).
+ * Request and response schemas of DeleteShareGroupState, which a group coordinator sends to have
+ * the share coordinator delete the state of share-partitions (KIP-932).
  */
 import { array, field, int16, int32, message, nullable, string, text, uuid } from '#kafka/codec'
 import { defineApi, mapPartitions } from '../api.ts'

@@ -1,7 +1,8 @@
 /**
- * ReadShareGroupStateSummary: where share partitions stand, without their batches (KIP-932).
+ * Request and response schemas of ReadShareGroupStateSummary, which reads the start offsets and
+ * epochs of share-partitions, without their state batches (KIP-932).
  *
- * - 1: how many records are done (KIP-1226).
+ * Version 1 adds the number of records whose delivery is complete (KIP-1226).
  */
 import {
   array,

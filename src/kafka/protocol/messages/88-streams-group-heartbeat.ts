@@ -1,8 +1,8 @@
 /**
- * StreamsGroupHeartbeat: joins, stays in and leaves a streams group; tasks come with the answers
- * (KIP-1071).
+ * Request and response schemas of StreamsGroupHeartbeat, which a member sends to join, stay in or
+ * leave a streams group. The responses carry its tasks (KIP-1071).
  *
- * - 1: the broker may ask for the description of the topology (KIP-1331).
+ * Version 1 lets the broker ask for the description of the topology (KIP-1331).
  */
 import {
   array,

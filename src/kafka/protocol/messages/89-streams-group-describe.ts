@@ -1,7 +1,8 @@
 /**
- * StreamsGroupDescribe: state, members, tasks and topology of streams groups (KIP-1071).
+ * Request and response schemas of StreamsGroupDescribe, which returns the state, members, tasks and
+ * topology of streams groups (KIP-1071).
  *
- * - 1: the description of the topology (KIP-1331), the assignor (KIP-1357).
+ * Version 1 adds the description of the topology (KIP-1331) and the assignor's name (KIP-1357).
  */
 import { INT32_MIN } from '#foundation/base'
 import {

@@ -1,7 +1,8 @@
 /**
- * DescribeShareGroupOffsets: the start offsets of share groups (KIP-932).
+ * Request and response schemas of DescribeShareGroupOffsets, which returns the start offsets of
+ * share groups (KIP-932).
  *
- * - 1: lag (KIP-1226).
+ * Version 1 adds each partition's lag (KIP-1226).
  */
 import {
   array,

@@ -1,4 +1,7 @@
-/** AlterShareGroupOffsets: sets the start offsets of a share group without members (KIP-932). */
+/**
+ * Request and response schemas of AlterShareGroupOffsets, which sets the start offsets of a share
+ * group that has no members (KIP-932).
+ */
 import {
   array,
   field,

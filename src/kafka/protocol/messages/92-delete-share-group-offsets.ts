@@ -1,5 +1,6 @@
 /**
- * DeleteShareGroupOffsets: forgets topics of a share group without members (KIP-932).
+ * Request and response schemas of DeleteShareGroupOffsets, which deletes the offsets of the given
+ * topics from a share group that has no members (KIP-932).
  */
 import { array, field, int16, int32, message, nullable, string, text, uuid } from '#kafka/codec'
 import { defineApi } from '../api.ts'

@@ -1,6 +1,6 @@
 /**
- * StreamsGroupTopologyDescriptionUpdate: a member describes the topology of its streams group
- * (KIP-1331).
+ * Request and response schemas of StreamsGroupTopologyDescriptionUpdate, which a member sends to
+ * describe the topology of its streams group (KIP-1331).
  */
 import { field, int16, int32, message, nullable, string, struct, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

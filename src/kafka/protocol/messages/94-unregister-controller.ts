@@ -1,5 +1,6 @@
 /**
- * UnregisterController: removes a controller that will not come back.
+ * Request and response schemas of UnregisterController, which removes the registration of a
+ * controller that will not come back.
  */
 import { field, int16, int32, message, nullable, text } from '#kafka/codec'
 import { defineApi } from '../api.ts'

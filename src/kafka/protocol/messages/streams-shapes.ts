@@ -1,4 +1,7 @@
-/** What the messages of streams groups (KIP-1071, KIP-1331) have in common. */
+/**
+ * The structs that several messages of streams groups (KIP-1071, KIP-1331) share, such as task ids
+ * and topology descriptions.
+ */
 import {
   array,
   field,
