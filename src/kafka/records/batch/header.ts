@@ -1,5 +1,5 @@
 /**
- * The 61-byte header of a record batch in format 2
+ * Defines and reads the 61-byte header of a record batch in format 2
  * (org.apache.kafka.common.record.DefaultRecordBatch).
  */
 import { INT32_MAX } from '#foundation/base'

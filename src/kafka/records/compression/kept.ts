@@ -1,4 +1,7 @@
-/** The memory and decoders that decompression reuses from one batch to the next. */
+/**
+ * Lazily creates and caches the memory and decoders that decompression reuses from one batch to the
+ * next. A full garbage collection may free them.
+ */
 
 /**
  * The most output that kept memory takes. Clients fill a batch to about 1 MiB, some of them after

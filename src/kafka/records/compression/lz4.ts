@@ -1,6 +1,7 @@
 /**
- * The LZ4 frame format (KIP-57). The native decoder has no output limit, and silently accepts a
- * truncated frame or trailing data. So we check the block headers before we call it.
+ * Compresses and decompresses the LZ4 frame format (KIP-57). The native decoder has no output
+ * limit, and silently accepts a truncated frame or trailing data. So we check the block headers
+ * before we call it.
  */
 import { copyBytes } from '#foundation/base'
 import { damaged, tooLarge } from './damage.ts'

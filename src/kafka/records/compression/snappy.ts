@@ -1,6 +1,7 @@
 /**
- * Snappy comes in two forms. librdkafka writes one raw block. Java writes a series of
- * length-prefixed blocks (org.xerial.snappy.SnappyOutputStream). Clients read both forms.
+ * Compresses and decompresses snappy, which comes in two forms. librdkafka writes one raw block.
+ * Java writes a series of length-prefixed blocks (org.xerial.snappy.SnappyOutputStream). Clients
+ * read both forms.
  */
 import { copyBytes, varint } from '#foundation/base'
 import { damaged, tooLarge } from './damage.ts'

@@ -1,4 +1,7 @@
-/** gzip and zstd, both from Node's own zlib, which stops at a limit while it decompresses. */
+/**
+ * Compresses and decompresses gzip and zstd with Node's own zlib, which stops at a limit while it
+ * decompresses.
+ */
 import type Zlib from 'node:zlib'
 import { damaged, tooLarge } from './damage.ts'
 import { KeptInflater } from './kept-inflater.ts'

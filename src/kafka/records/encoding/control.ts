@@ -1,6 +1,7 @@
 /**
- * Control records: end-of-transaction markers and the records of Raft. Their key is a version and a type, both int16
- * (org.apache.kafka.common.record.ControlRecordType). They take offsets and are never compressed.
+ * Builds and reads control records: end-of-transaction markers and the records of Raft. Their key
+ * is a version and a type, both int16 (org.apache.kafka.common.record.ControlRecordType). They take
+ * offsets and are never compressed.
  */
 import { buildBatch } from './build.ts'
 import { RecordsError } from '../error.ts'
