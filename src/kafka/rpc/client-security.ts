@@ -1,4 +1,7 @@
-/** How a client secures its connection, and its side of a SASL login. */
+/**
+ * Types of a client's TLS and SASL settings, and the function that runs the client's side of a SASL
+ * login.
+ */
 import type { TlsClientOptions } from '#foundation/io'
 import type { Decoded, Message } from '#kafka/codec'
 import {
