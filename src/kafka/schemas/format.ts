@@ -1,6 +1,7 @@
 /**
- * What the registry needs of Avro, Protobuf and JSON Schema. A format is pure: it reads no file,
- * sends no request, and compiles no schema to code.
+ * The interface that Avro, Protobuf and JSON Schema implement for the schema registry, with their
+ * shared error and work limit. A format does no I/O: it reads no file, sends no request, and
+ * compiles no schema to code.
  */
 
 /** A schema that another one refers to, directly or through others. */

@@ -1,4 +1,7 @@
-/** Which defaults a type allows, and an example of one. */
+/**
+ * Checks an Avro field's default value against its type, and generates an example of a valid
+ * default.
+ */
 import type { Effort } from '../format.ts'
 import { isJsonArray, isJsonObject, JsonNumber, printJson } from '../json-text.ts'
 import type { Json } from '../json-text.ts'

@@ -1,6 +1,6 @@
 /**
- * Avro for the registry. Apache Avro 1.12 is the reference for validity, printed text and
- * compatibility.
+ * The schema registry's Avro format: parses, prints and compares schemas. Apache Avro 1.12 is the
+ * reference for validity, printed text and compatibility.
  */
 import type { Format } from '../format.ts'
 import { isJsonLongerThan, printJson } from '../json-text.ts'

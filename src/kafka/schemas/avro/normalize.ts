@@ -1,5 +1,5 @@
 /**
- * What `normalize` changes, as in Confluent's registry: it sorts properties and aliases, drops a
+ * Normalizes an Avro schema as Confluent's registry does: it sorts properties and aliases, drops a
  * type's empty doc, calls an error a record, and spells a number as the field's type does.
  * Confluent's also drops a default that does not fit the first branch of its union. That changes
  * what the schema can read, so such a default stays.

@@ -1,4 +1,4 @@
-/** Numbers as Java reads and writes them. */
+/** Parses and formats the numbers in an Avro schema exactly as Java does. */
 import { JsonNumber } from '../json-text.ts'
 import type { Json } from '../json-text.ts'
 

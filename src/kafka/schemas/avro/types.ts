@@ -1,4 +1,7 @@
-/** An Avro schema after parsing. Each name is one object, so a recursive schema has cycles. */
+/**
+ * The types of a parsed Avro schema, and small helpers on them. Each name is one object, so a
+ * recursive schema has cycles.
+ */
 import type { Json, JsonObject } from '../json-text.ts'
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const

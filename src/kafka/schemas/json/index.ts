@@ -1,4 +1,7 @@
-/** JSON Schema, in the drafts 4, 6, 7, 2019-09 and 2020-12. */
+/**
+ * The schema registry's JSON Schema format: parses and compares schemas of the drafts 4, 6, 7,
+ * 2019-09 and 2020-12.
+ */
 import type { Format } from '../format.ts'
 import { isJsonLongerThan, isJsonObject, printJson, readJson } from '../json-text.ts'
 import type { Json } from '../json-text.ts'

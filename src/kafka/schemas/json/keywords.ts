@@ -1,4 +1,4 @@
-/** Which keywords demand something of a value, by draft. All others are annotations. */
+/** Lists, by draft, the JSON Schema keywords that constrain a value. All others are annotations. */
 import type { JsonObject } from '../json-text.ts'
 import type { Draft } from './drafts.ts'
 

@@ -1,6 +1,7 @@
 /**
- * Turns the subschemas that the root reaches into shapes. A keyword with a value of the wrong form
- * counts as missing: the check against the draft refuses those, except in a stored schema.
+ * Converts the subschemas that a JSON Schema's root reaches into the normalized form of `shape.ts`.
+ * A keyword with a value of the wrong form counts as missing: the check against the draft refuses
+ * those, except in a stored schema.
  */
 import { InvalidSchema, NESTING_MAX } from '../format.ts'
 import { isJsonArray, isJsonObject, JsonNumber } from '../json-text.ts'

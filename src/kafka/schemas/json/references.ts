@@ -1,6 +1,6 @@
 /**
- * Finds what a `$ref` means, in the schema and in its dependencies. An address is only a name here:
- * nothing is ever fetched.
+ * Resolves each `$ref` of a JSON Schema, in the schema and in its dependencies. An address is only
+ * a name here: nothing is ever fetched.
  */
 import { Effort, InvalidSchema, NESTING_MAX } from '../format.ts'
 import type { Dependency } from '../format.ts'

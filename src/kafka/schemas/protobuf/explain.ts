@@ -1,6 +1,7 @@
 /**
- * Puts a difference into words. A difference is between a writer and a reader, but the author
- * thinks of an old and a new schema, and can change only the new one.
+ * Turns an incompatible difference between two Protobuf schemas into a message with advice. A
+ * difference is between a writer and a reader, but the author thinks of an old and a new schema,
+ * and can change only the new one.
  */
 import { someOf } from '#foundation/base'
 import type { Direction, Incompatibility } from '../format.ts'

@@ -1,6 +1,7 @@
 /**
- * How fields and enums are encoded. An edition says it with the option `features`, and proto2 and
- * proto3 with their syntax and labels (protobuf.dev/editions/features). Only for linked files.
+ * Works out how fields and enums behave and are encoded, such as presence and packing. An edition
+ * says it with the option `features`, and proto2 and proto3 with their syntax and labels
+ * (protobuf.dev/editions/features). Only for linked files.
  */
 import { present } from '#foundation/base'
 import { familyOf } from './scalars.ts'

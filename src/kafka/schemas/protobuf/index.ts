@@ -1,4 +1,7 @@
-/** Protobuf, as `.proto` text or as a descriptor in base64. README.md says how the files work together. */
+/**
+ * The schema registry's Protobuf format: parses, prints and compares schemas, given as `.proto`
+ * text or as a descriptor in base64. README.md says how the files work together.
+ */
 import { base64Encode } from '@bufbuild/protobuf/wire'
 import type { Format } from '../format.ts'
 import { differences } from './compare.ts'

@@ -1,7 +1,7 @@
 /**
- * The order of the statements in a message or a file. A Kafka record identifies its message type by
- * index, and protoc also counts the types that map and group fields declare implicitly.
- * So fields and nested messages must be printed in an order that gives the same indexes again.
+ * Orders the statements of a message or a file for printing. A Kafka record identifies its message
+ * type by index, and protoc also counts the types that map and group fields declare implicitly. So
+ * fields and nested messages must be printed in an order that gives the same indexes again.
  */
 import { isSameList } from '#foundation/base'
 import { optionText } from './print-options.ts'

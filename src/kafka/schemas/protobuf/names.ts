@@ -1,4 +1,7 @@
-/** Finds what a name means, by Protobuf's rules (protobuf.com/docs/language-spec#reference-resolution). */
+/**
+ * Resolves names to their declarations, by Protobuf's scoping rules
+ * (protobuf.com/docs/language-spec#reference-resolution).
+ */
 import type { Effort } from '../format.ts'
 import { joinName, NAME_LENGTH_MAX, placeOf, refuse } from './tree.ts'
 import type { Declaration, Enum, Field, File, Message, Scope } from './tree.ts'

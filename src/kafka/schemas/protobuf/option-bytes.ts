@@ -1,4 +1,7 @@
-/** The values of options in Protobuf's binary format, as a descriptor holds them. */
+/**
+ * Encodes and decodes the values of options in Protobuf's binary format, as a descriptor holds
+ * them.
+ */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { InvalidSchema, NESTING_MAX } from '../format.ts'
 import { isDelimited } from './features.ts'

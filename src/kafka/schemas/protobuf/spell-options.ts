@@ -1,4 +1,7 @@
-/** Writes the values of options in one way, however they were written or encoded. */
+/**
+ * Converts the values of Protobuf options to one canonical form, however they were written or
+ * encoded.
+ */
 import { FieldOptions_OptionRetention } from '@bufbuild/protobuf/wkt'
 import { INT64_MIN } from '#foundation/base'
 import { hasPresence } from './features.ts'

@@ -1,6 +1,6 @@
 /**
- * A `.proto` file, whether it came as text or as a descriptor. The readers build it, and `link`
- * fills in the fields that are not `readonly`. After that nothing changes it.
+ * The syntax tree of a `.proto` file, whether it came as text or as a descriptor. The readers build
+ * it, and `link` fills in the fields that are not `readonly`. After that nothing changes it.
  */
 import { present } from '#foundation/base'
 import { InvalidSchema } from '../format.ts'

@@ -1,4 +1,7 @@
-/** An option whose definition is unknown has no number. A descriptor holds it by name instead. */
+/**
+ * Converts options to and from a descriptor's `UninterpretedOption`. An option whose definition is
+ * unknown has no field number, so a descriptor holds it by name.
+ */
 import { create } from '@bufbuild/protobuf'
 import { UninterpretedOptionSchema } from '@bufbuild/protobuf/wkt'
 import type { UninterpretedOption } from '@bufbuild/protobuf/wkt'

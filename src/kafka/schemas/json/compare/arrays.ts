@@ -1,4 +1,7 @@
-/** The rules for the items of arrays. */
+/**
+ * Checks that a reader's JSON Schema accepts the array items and tuple positions that a writer's
+ * schema allows.
+ */
 import type { ArrayShape } from '../shape.ts'
 import { compareRest, isNothing, unlisted } from './rest.ts'
 import { descend } from './rule.ts'

@@ -1,4 +1,7 @@
-/** The rules for `allOf`, `anyOf` and `oneOf`. The order of their branches does not matter. */
+/**
+ * Checks the compatibility of JSON Schemas that use `allOf`, `anyOf` or `oneOf`. The order of their
+ * branches does not matter.
+ */
 import { present, someOf } from '#foundation/base'
 import { excerpt } from '../excerpt.ts'
 import type { Branch, Combination, Subschema } from '../shape.ts'

@@ -1,8 +1,8 @@
 /**
- * The rules for a property that only one of the two schemas lists. What the other schema allows for
- * that property depends on its content model: an open model allows any value, a closed model allows
- * no value, and a partially open model has a subschema for the property. Confluent treats an object
- * with patterns as closed to names that match no pattern.
+ * Checks the compatibility of an added or removed property, which only one of two JSON Schemas
+ * lists. What the other schema allows for that property depends on its content model: an open model
+ * allows any value, a closed model allows no value, and a partially open model has a subschema for
+ * the property. Confluent treats an object with patterns as closed to names that match no pattern.
  */
 import { excerpt } from '../excerpt.ts'
 import type { ObjectShape, Subschema } from '../shape.ts'

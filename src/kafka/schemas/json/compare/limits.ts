@@ -1,4 +1,8 @@
-/** The rules for keywords that have a plain value, such as `maxLength`, `pattern` and `enum`. */
+/**
+ * Compares the bounds (`maxLength`, `minimum` and the like), `multipleOf`, `pattern`,
+ * `uniqueItems`, `enum` and `const` of two JSON Schemas. Reports an incompatibility where the
+ * reader's schema may reject a value that the writer's allows.
+ */
 import { JsonNumber } from '../../json-text.ts'
 import type { Json, JsonArray, JsonObject } from '../../json-text.ts'
 import { excerpt } from '../excerpt.ts'

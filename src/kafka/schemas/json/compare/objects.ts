@@ -1,4 +1,7 @@
-/** The rules for the properties of objects. */
+/**
+ * Checks that a reader's JSON Schema accepts the objects that a writer's schema allows, by
+ * comparing their properties and the dependencies between them.
+ */
 import { excerpt } from '../excerpt.ts'
 import type { ObjectShape } from '../shape.ts'
 import { compareAdded, compareRemoved } from './content-models.ts'

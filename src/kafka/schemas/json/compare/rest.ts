@@ -1,4 +1,7 @@
-/** The rules for `additionalProperties`, `unevaluatedProperties`, and their equivalents for arrays. */
+/**
+ * Checks the compatibility of what two JSON Schemas allow for unlisted properties and items:
+ * `additionalProperties`, `unevaluatedProperties`, and their equivalents for arrays.
+ */
 import type { Rest, Subschema } from '../shape.ts'
 import { descend } from './rule.ts'
 import type { Finding, Judge } from './rule.ts'

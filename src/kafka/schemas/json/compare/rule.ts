@@ -1,7 +1,8 @@
 /**
- * What the compatibility rules share. A rule compares a shape (`../shape.ts`) of the writer's
- * schema, whose data exists, with a shape of the reader's schema, which must accept that data. It
- * yields what the reader would refuse.
+ * The types that all compatibility rules for JSON Schema use, and a helper that descends into
+ * subschemas. A rule compares a shape (`../shape.ts`) of the writer's schema, whose data exists,
+ * with a shape of the reader's schema, which must accept that data. It yields what the reader would
+ * refuse.
  */
 import type { Effort } from '../../format.ts'
 import type { Subschema } from '../shape.ts'

@@ -1,8 +1,9 @@
 /**
- * Chooses the rules for two subschemas. JSON Schema has no standard for compatibility, so the
- * verdicts and their names are those of Confluent's registry. It does not compare `if`, `contains`,
- * `propertyNames`, `format`, the entries of `patternProperties`, or a name in `required` that
- * `properties` lacks. A schema that passes there must pass here, so we do not compare them either.
+ * Chooses and runs the compatibility checks for a writer's and a reader's subschema. JSON Schema
+ * has no standard for compatibility, so the verdicts and their names are those of Confluent's
+ * registry. It does not compare `if`, `contains`, `propertyNames`, `format`, the entries of
+ * `patternProperties`, or a name in `required` that `properties` lacks. A schema that passes there
+ * must pass here, so we do not compare them either.
  */
 import { isCombination } from '../shape.ts'
 import type { Shape, Subschema } from '../shape.ts'

@@ -1,5 +1,6 @@
 /**
- * Applies the rules to each pair of subschemas that matters, and reports what they refuse.
+ * Finds the incompatibilities between two JSON Schemas, by applying the compatibility rules to each
+ * relevant pair of subschemas.
  *
  * Schemas can be recursive, so a pair counts as compatible until a rule refuses it. The pairs that
  * have relied on it are then judged again. A refusal is never taken back, so this comes to an end.

@@ -1,4 +1,7 @@
-/** The phrases that the rules share. */
+/**
+ * Builds the messages that describe an incompatibility between two JSON Schemas, and advise how to
+ * fix it.
+ */
 import { someOf } from '#foundation/base'
 import type { Json } from '../../json-text.ts'
 import { excerpt, shortened } from '../excerpt.ts'
