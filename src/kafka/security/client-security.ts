@@ -1,4 +1,4 @@
-/** Reads how a client or a node connects, from Kafka's client keys. */
+/** Reads the TLS and SASL settings of a client or a node from Kafka's client configuration keys. */
 import { securityProtocolIds } from '#kafka/metadata'
 import type { KeyLookup } from '#kafka/metadata'
 import type { ClientSecurity } from '#kafka/rpc'

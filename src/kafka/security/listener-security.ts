@@ -1,4 +1,7 @@
-/** What a listener needs to secure its connections. `node/` provides it, and the server applies it. */
+/**
+ * Types of a listener's TLS and SASL setup. `node/` provides the values, and the server applies
+ * them to connections.
+ */
 import type { TlsServerOptions } from '#foundation/io'
 import type { SecurityProtocol } from '#kafka/metadata'
 import type { SaslSettings } from './sasl/listener-settings.ts'

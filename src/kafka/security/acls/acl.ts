@@ -1,4 +1,7 @@
-/** The parts of an ACL, with the int8 codes that requests and metadata records use. */
+/**
+ * The type of an ACL, the int8 codes of its resource types, operations and permissions in requests
+ * and metadata records, and helpers that format and convert ACLs.
+ */
 import { AclsEditor, noAcls, patternTypes } from '#kafka/metadata'
 import type { AclImage, AclsImage } from '#kafka/metadata'
 

@@ -1,4 +1,7 @@
-/** The host of an ACL may be a range of IP addresses in CIDR notation (RFC 4632, RFC 4291 2.3). */
+/**
+ * Parses and matches the ranges of IP addresses that an ACL may have as its host, in CIDR notation
+ * (RFC 4632, RFC 4291 2.3).
+ */
 import { addressBytes, isMappedIpv4 } from '../ip-address.ts'
 
 export interface AddressRange {

@@ -1,4 +1,7 @@
-/** The filters of DescribeAcls and DeleteAcls (AclBindingFilter in Apache Kafka). */
+/**
+ * Validates and applies the filters of DescribeAcls and DeleteAcls (AclBindingFilter in Apache
+ * Kafka).
+ */
 import type { Decoded } from '#kafka/codec'
 import { patternKey, patternTypes } from '#kafka/metadata'
 import type { AclImage, AclsImage } from '#kafka/metadata'

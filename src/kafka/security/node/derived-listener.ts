@@ -1,7 +1,9 @@
 /**
- * Applies dynamic security settings to the controller listener that `cluster.join` derives from the
- * inter-broker listener (the "model"). The configuration code copies the model's static keys. This
- * file makes the derived listener follow the model's dynamic keys too.
+ * Keeps the TLS and SASL settings of a derived controller listener in step with the inter-broker
+ * listener, and checks whether it is less secure than that listener.
+ *
+ * `cluster.join` derives the controller listener from the inter-broker listener (`model` in the
+ * code). The configuration code copies the static keys; this file copies the dynamic ones.
  */
 import { configSources, listenerPrefix } from '#kafka/metadata'
 import type { BrokerSettings, Listener } from '#kafka/metadata'

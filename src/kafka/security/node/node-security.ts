@@ -1,4 +1,7 @@
-/** How a node secures its listeners and its connections to other nodes. */
+/**
+ * Assembles a node's TLS and SASL, for its listeners and its connections to other nodes, and keeps
+ * them in step with the dynamic configuration.
+ */
 import { LogLimiter, NetworkError } from '#foundation/io'
 import type { Io, Network, TlsNetwork } from '#foundation/io'
 import type { BrokerSettings, Listener, MetadataImage } from '#kafka/metadata'

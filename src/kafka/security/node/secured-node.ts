@@ -1,4 +1,7 @@
-/** What this folder needs to know of the node that it secures. */
+/**
+ * The interfaces through which the security code reads a node's configuration and follows its
+ * committed metadata.
+ */
 import type { BrokerSettings, ListenerPlan, MetadataImage } from '#kafka/metadata'
 import type { DerivedListener } from './derived-listener.ts'
 

@@ -1,4 +1,7 @@
-/** The TLS settings in use for one listener name, and the checks before they are used or replaced. */
+/**
+ * Reads a node's server-side and client-side TLS options for one listener name, and checks them
+ * before they are used or replaced.
+ */
 import { tlsOf } from '#foundation/io'
 import type { Io, TlsClientOptions, TlsServerOptions } from '#foundation/io'
 import type { BrokerSettings, KeyLookup, SecurityProtocol } from '#kafka/metadata'

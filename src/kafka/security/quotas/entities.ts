@@ -1,4 +1,7 @@
-/** Which quotas exist, and for whom they may be set (ClientQuotaControlManager in Apache Kafka). */
+/**
+ * Lists the quota keys, and validates their values and the users, client ids and addresses for
+ * which they are set (ClientQuotaControlManager in Apache Kafka).
+ */
 import { INT32_MAX } from '#foundation/base'
 import type { ClientQuotaEntity } from '#kafka/metadata'
 import { canonicalAddress } from '../ip-address.ts'

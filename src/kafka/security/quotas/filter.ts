@@ -1,4 +1,7 @@
-/** The filter of DescribeClientQuotas (KIP-546; ClientQuotasImage.describe in Apache Kafka). */
+/**
+ * Validates and applies the filter of DescribeClientQuotas (KIP-546; ClientQuotasImage.describe in
+ * Apache Kafka).
+ */
 import type { Decoded } from '#kafka/codec'
 import type { ClientQuotaEntity } from '#kafka/metadata'
 import { errorCodes } from '#kafka/protocol'

@@ -1,3 +1,4 @@
+/** Finds security risks in ACLs: access that is open to everybody, and ACLs that have no effect. */
 import { isLoopback } from '#foundation/io'
 import type { AclsImage, BrokerSettings, Listener, ListenerPlan } from '#kafka/metadata'
 import { ANY_USER, CLUSTER_NAME, formatAcl } from '../acls/acl.ts'

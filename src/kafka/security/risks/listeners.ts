@@ -1,3 +1,4 @@
+/** Finds security risks in the settings of a node's listeners, such as passwords sent without TLS. */
 import { isLoopback } from '#foundation/io'
 import type { BrokerSettings, Listener } from '#kafka/metadata'
 import { hasAuthorizer } from '../acls/settings.ts'

@@ -1,4 +1,6 @@
-/** Reads how a client or a node logs in, from Java's keys or librdkafka's. */
+/**
+ * Reads the SASL mechanism and credentials of a client or a node, from Java's keys or librdkafka's.
+ */
 import type { Io } from '#foundation/io'
 import type { KeyLookup } from '#kafka/metadata'
 import type { ClientSasl } from '#kafka/rpc'

@@ -1,4 +1,7 @@
-/** Reads single SASL keys. Each function throws {@link SecurityConfigError}. */
+/**
+ * Reads and validates single SASL configuration keys, such as a mechanism or a JAAS entry. Each
+ * function throws {@link SecurityConfigError}.
+ */
 import { withoutSecrets } from '#foundation/base'
 import { brokerConfigs, parseConfig } from '#kafka/metadata'
 import type {

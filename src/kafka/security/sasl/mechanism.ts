@@ -1,4 +1,7 @@
-/** What all SASL mechanisms (RFC 4422) share. */
+/**
+ * The list of supported SASL mechanisms (RFC 4422), the types of a server's step in a login, and
+ * helpers that compare secrets and escape user names.
+ */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { Session } from '../session.ts'
 

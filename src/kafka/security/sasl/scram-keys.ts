@@ -1,6 +1,6 @@
 /**
- * The keys of SCRAM (RFC 5802, section 3). Passwords are plain UTF-8 without SASLprep, as in all
- * Kafka clients.
+ * Derives the salted password and the cryptographic keys of SCRAM (RFC 5802, section 3). Passwords
+ * are plain UTF-8 without SASLprep, as in all Kafka clients.
  */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import type { Io } from '#foundation/io'

@@ -1,4 +1,7 @@
-/** What we need to know about a certificate, and when a new certificate may replace the current one. */
+/**
+ * Extracts a certificate's subject, alternative names and validity period. Checks that it is valid
+ * now, and that it may replace a listener's current certificate.
+ */
 import { X509Certificate } from 'node:crypto'
 import { subjectOf } from './subject.ts'
 

@@ -1,4 +1,7 @@
-/** `ssl.principal.mapping.rules` (KIP-371; SslPrincipalMapper in Apache Kafka). */
+/**
+ * Maps the subject of a client's certificate to a principal, by `ssl.principal.mapping.rules`
+ * (KIP-371; SslPrincipalMapper in Apache Kafka).
+ */
 import { anchored, JAVA_PATTERN_WANTED, javaRegExp, withoutSecrets } from '#foundation/base'
 import { SecurityConfigError } from '../config-error.ts'
 import { subjectOf } from './subject.ts'

@@ -1,4 +1,7 @@
-/** The password-based encryption of keys and PKCS12 files, and their checksum (RFC 7292, RFC 8018). */
+/**
+ * Decrypts password-protected keys and PKCS12 files, and verifies a PKCS12 file's MAC (RFC 7292,
+ * RFC 8018).
+ */
 import { createDecipheriv, createHmac, getCipherInfo, hash, pbkdf2Sync } from 'node:crypto'
 import type Forge from 'node-forge'
 import { loadPackage } from '#foundation/base'

@@ -1,3 +1,7 @@
+/**
+ * The type of a decoded key store or trust store, and the error and helpers that the readers of all
+ * formats share.
+ */
 import type { KeyObject } from 'node:crypto'
 
 /** The content of a key store or trust store, whatever its format. Certificates are in DER. */
