@@ -1,5 +1,6 @@
 /**
- * What the controller's metadata must satisfy.
+ * Assertions on the controller's metadata, such as the consistency of each partition's broker
+ * lists.
  *
  * {@link checkBatch} runs in production, before every append. Another controller, such as Apache
  * Kafka's, may have left anything in the log, and a check that failed on such state would stop each

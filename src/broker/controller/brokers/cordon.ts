@@ -1,4 +1,7 @@
-/** The controller's rules for cordoned log dirs, which take no new replicas (KIP-1066). */
+/**
+ * Tells whether all of a broker's log dirs are cordoned, and validates changes of
+ * `cordoned.log.dirs` at the controller. A cordoned log dir takes no new replicas (KIP-1066).
+ */
 import { CORDONED_DIRS_SINCE, CORDONED_LOG_DIRS, metadataVersionName } from '#kafka/metadata'
 import type { BrokerImage, MetadataImage } from '#kafka/metadata'
 import { errorCodes } from '#kafka/protocol'

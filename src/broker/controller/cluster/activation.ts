@@ -1,4 +1,7 @@
-/** What a controller writes when it becomes active (ActivationRecordsGenerator in Apache Kafka). */
+/**
+ * Builds the records that a controller writes when it becomes active (ActivationRecordsGenerator in
+ * Apache Kafka).
+ */
 import { configResourceTypes, METADATA_VERSION, metadataRecord } from '#kafka/metadata'
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '#kafka/metadata'
 

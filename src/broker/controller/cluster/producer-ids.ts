@@ -1,3 +1,4 @@
+/** AllocateProducerIds: gives a broker the next block of producer ids. */
 import { metadataRecord } from '#kafka/metadata'
 import type { MetadataImage } from '#kafka/metadata'
 import { AllocateProducerIdsApi, errorCodes } from '#kafka/protocol'

@@ -1,7 +1,8 @@
 /**
- * The progress of a reassignment (PartitionReassignmentReplicas and PartitionReassignmentRevert in
- * Apache Kafka, KIP-455). While a reassignment runs, `replicas` lists the target replicas in their
- * order, then the replicas that are being removed.
+ * Computes a partition's replicas when a reassignment begins, completes or is cancelled
+ * (PartitionReassignmentReplicas and PartitionReassignmentRevert in Apache Kafka, KIP-455). While a
+ * reassignment runs, `replicas` lists the target replicas in their order, then the replicas that
+ * are being removed.
  */
 import { replicasAwaitedBy } from '#kafka/metadata'
 

@@ -1,4 +1,8 @@
-/** Derives a topic's `PartitionRules` from its configuration, the features and the brokers. */
+/**
+ * Derives the settings that govern a topic's partition changes and elections (`PartitionRules`)
+ * from its configuration, the features and the brokers. Also chooses a new replica's default log
+ * dir.
+ */
 import type { Uuid } from '#foundation/base'
 import { assuredMinIsr, directoryIds, isDirectoryOnline, topicSettings } from '#kafka/metadata'
 import type { BrokerSettings, ClusterImage, MetadataImage, TopicImage } from '#kafka/metadata'

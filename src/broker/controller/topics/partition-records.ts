@@ -1,5 +1,6 @@
 /**
- * Replicas of new partitions: explicit assignments, placement, and the records that create them.
+ * Helpers for CreateTopics and CreatePartitions: validate explicit replica assignments or place the
+ * replicas, limit the number of new partitions, and build the records that create them.
  */
 import type { Uuid } from '#foundation/base'
 import {

@@ -1,5 +1,5 @@
 /**
- * Where the replicas of new partitions go. The rules are those of Apache Kafka's
+ * Chooses the brokers for the replicas of new partitions. The rules are those of Apache Kafka's
  * StripedReplicaPlacer: as many racks as possible, racks in turn, brokers of a rack in turn, each
  * broker at most once in a partition, the leader never a fenced broker, other replicas on unfenced
  * brokers of their rack first. The start is random, so that small topics do not all begin at the

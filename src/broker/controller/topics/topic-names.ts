@@ -1,3 +1,6 @@
+/**
+ * Validates the names of new topics, and finds existing topics whose names would collide with them.
+ */
 import { COORDINATOR_TOPICS } from '#kafka/metadata'
 import type { TopicsImage } from '#kafka/metadata'
 
