@@ -1,3 +1,4 @@
+/** Gives the group coordinator its settings, each group's settings and the cluster's metadata. */
 import { groupSettings } from '#kafka/metadata'
 import type { BrokerSettings, GroupSettings, MetadataImage } from '#kafka/metadata'
 

@@ -1,3 +1,4 @@
+/** Lists the kinds of group, and preloads those that are otherwise imported on demand. */
 import { classic } from './classic/kind.ts'
 import { consumer } from './consumer/kind.ts'
 import { foreign } from './foreign/kind.ts'

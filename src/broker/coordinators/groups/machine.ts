@@ -1,4 +1,8 @@
-/** The group coordinator, and its state machine for one `__consumer_offsets` partition. */
+/**
+ * Assembles the group coordinator and its state machine for one `__consumer_offsets` partition. The
+ * machine passes each record to the offset store or to the kinds of group, and starts offset expiry
+ * and cleanup after loading.
+ */
 import { coordinatorTopics } from '#kafka/metadata'
 import { Coordinator } from '../runtime/index.ts'
 import type { Machine } from '../runtime/index.ts'

@@ -1,4 +1,8 @@
-/** Two ways to declare an API of the group coordinator. Both take their types from the API. */
+/**
+ * Helpers that declare an API of the group coordinator: `forOneGroup` routes a request to the shard
+ * of its group, and `routed` lets the request find its shards itself. Both take their types from
+ * the API.
+ */
 import { errorCodes } from '#kafka/protocol'
 import type { Api } from '#kafka/protocol'
 import type { RequestId } from '../runtime/index.ts'

@@ -1,5 +1,5 @@
 /**
- * Every API of the group coordinator. A handler calls
+ * The table of the group coordinator's APIs. A handler calls
  * `broker.groups.submit(groupRequests.joinGroup, request, context)`.
  */
 import { deleteGroups, describeGroups, listGroups } from './admin.ts'

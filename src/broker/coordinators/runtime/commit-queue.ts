@@ -1,3 +1,4 @@
+/** Queues a shard's callbacks until its log is committed up to their offsets. */
 import { assert } from '#foundation/base'
 
 /** A callback that waits until the log is committed up to `offsetEnd`. */

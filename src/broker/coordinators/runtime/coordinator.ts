@@ -1,4 +1,7 @@
-/** A running coordinator: its shards, and how a request reaches them. */
+/**
+ * The generic part of every coordinator: starts a shard for each partition of the coordinator's
+ * topic that this node leads, stops it when the leadership ends, and routes requests to the shards.
+ */
 import { partitionName } from '#foundation/base'
 import { TimeSliceScheduler } from '#foundation/io'
 import { coordinatorPartition } from '#kafka/metadata'

@@ -1,3 +1,4 @@
+/** Loads a coordinator's shard by replaying its log up to the log end. */
 import { TimeSlice } from '#foundation/io'
 import type { Clock } from '#foundation/io'
 import { offsetEndOf, wholeBatches } from '#kafka/records'

@@ -1,5 +1,6 @@
 /**
- * The contract between a coordinator's pure state machine and the shard that runs it.
+ * The contract between a coordinator's state machine, which does no I/O, and the shard that runs
+ * it.
  *
  * A machine has two kinds of state. Only `apply` and `applyMarker` change the stored state, so it
  * always equals the result of replaying the log. Steps change the state that is not in the log,

@@ -1,3 +1,7 @@
+/**
+ * The interface through which a coordinator's shard uses its partition's log, and the mapping of
+ * log errors to coordinator error codes.
+ */
 import { errorCodes, errorName } from '#kafka/protocol'
 
 /**

@@ -1,6 +1,6 @@
 /**
- * State batches: what has happened to the records of a share-partition, as ranges of offsets.
- * Rules: org.apache.kafka.coordinator.share.PersisterStateBatchCombiner.
+ * Merges the state batches of a share-partition: ranges of offsets, each with a delivery state and
+ * a delivery count. Rules: org.apache.kafka.coordinator.share.PersisterStateBatchCombiner.
  */
 import type { StateBatch } from '#kafka/coordinator-records/share-state'
 

@@ -1,4 +1,7 @@
-/** The share coordinator, and its state machine for one `__share_group_state` partition. */
+/**
+ * Assembles the share coordinator and its state machine for one `__share_group_state` partition.
+ * Deletes the state of deleted topics, and carries out log pruning and dead-letter reminders.
+ */
 import type { Uuid } from '#foundation/base'
 import { snapshotRecord } from '#kafka/coordinator-records/share-state'
 import { coordinatorTopics } from '#kafka/metadata'

@@ -1,6 +1,7 @@
 /**
- * What brokers ask of the share coordinator (APIs 83 to 87), for one share-partition at a time.
- * Rules: org.apache.kafka.coordinator.share.ShareCoordinatorShard.
+ * Decides the share coordinator's requests (APIs 83 to 87), which initialize, read, write, delete
+ * and summarize the state of one share-partition at a time. Rules:
+ * org.apache.kafka.coordinator.share.ShareCoordinatorShard.
  */
 import { NO_HISTORY } from '#kafka/coordinator-records'
 import { shareKeyOf, snapshotRecord, updateRecord } from '#kafka/coordinator-records/share-state'

@@ -1,3 +1,6 @@
+/**
+ * Briefly pauses appends to `__transaction_state`, so that a backup can read the ends of all logs.
+ */
 import type { Clock, Timer } from '#foundation/io'
 
 /** Far below the time that any client or broker waits for an answer. */

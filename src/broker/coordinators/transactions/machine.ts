@@ -1,4 +1,7 @@
-/** The transaction coordinator, and its state machine for one `__transaction_state` partition. */
+/**
+ * Assembles the transaction coordinator and its state machine for one `__transaction_state`
+ * partition. Resumes unfinished transactions after loading, and sends the markers of prepared ones.
+ */
 import { coordinatorTopics } from '#kafka/metadata'
 import { Coordinator } from '../runtime/index.ts'
 import type { Machine, Shard } from '../runtime/index.ts'

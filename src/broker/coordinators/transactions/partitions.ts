@@ -1,4 +1,7 @@
-/** Lists of partitions, and an error code for each. */
+/**
+ * Two helpers for lists of partitions: give each the same error code, and subtract one list from
+ * another.
+ */
 import { partitionName } from '#foundation/base'
 import type { TopicPartition } from '#foundation/base'
 

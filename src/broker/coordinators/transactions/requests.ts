@@ -1,5 +1,5 @@
 /**
- * Every request of the transaction coordinator. A handler calls
+ * The table of the transaction coordinator's requests. A handler calls
  * `broker.transactions.submit(transactionRequests.endTxn, call)`.
  *
  * The calls and answers are not Kafka's messages, because several APIs and a partition's leader ask

@@ -1,6 +1,6 @@
 /**
- * The classic kind of group, whose leader computes the assignment. This file has the rules by which
- * the offset and admin requests treat such a group.
+ * Implements `GroupKind` for classic groups, whose leader computes the assignment: defines how
+ * offset commits, offset expiry and admin requests treat such a group.
  *
  * Rules: org.apache.kafka.coordinator.group.classic.ClassicGroup (`validateOffsetCommit`,
  * `offsetExpirationCondition`), KIP-211, KIP-447.

@@ -1,4 +1,7 @@
-/** Adds, removes and updates members, and keeps the counters of {@link Group} correct. */
+/**
+ * Adds, removes and updates the members of a classic group, and keeps the counters of {@link Group}
+ * correct.
+ */
 import { assert, present } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import type { RequestId } from '../../runtime/index.ts'

@@ -1,4 +1,7 @@
-/** The classic groups of one partition, and how they are written to the log and read from it. */
+/**
+ * Holds the classic groups of one `__consumer_offsets` partition, writes their GroupMetadata
+ * records, and rebuilds a group from its record on first use.
+ */
 import { assert } from '#foundation/base'
 import {
   groupMetadataRecord,

@@ -1,6 +1,6 @@
 /**
- * The consumer kind of group (KIP-848), whose coordinator computes the assignment. This file has the
- * rules by which the offset and admin requests treat such a group.
+ * Implements `GroupKind` for consumer groups (KIP-848), whose coordinator computes the assignment:
+ * defines how offset requests, offset expiry and admin requests treat such a group.
  *
  * Rules: org.apache.kafka.coordinator.group.modern.consumer.ConsumerGroup (`validateOffsetCommit`,
  * `validateOffsetFetch`, `offsetExpirationCondition`), KIP-1251.

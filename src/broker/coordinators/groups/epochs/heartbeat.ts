@@ -1,4 +1,7 @@
-/** What the heartbeats of consumer, share and streams groups have in common. */
+/**
+ * Helpers for the heartbeats of consumer, share and streams groups: run a heartbeat's stages in
+ * order, limit the size of subscriptions, and choose the interval until the next heartbeat.
+ */
 import type { Action } from '../../runtime/index.ts'
 import type { GroupStep } from '../kind.ts'
 

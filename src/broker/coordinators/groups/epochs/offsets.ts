@@ -1,5 +1,5 @@
 /**
- * Who may commit and fetch the offsets of a consumer group or a streams group.
+ * Checks whether a member may commit or fetch the offsets of a consumer group or a streams group.
  *
  * Rules: `validateOffsetCommit` and `validateOffsetFetch` of Apache Kafka's ConsumerGroup and
  * StreamsGroup, KIP-1251.

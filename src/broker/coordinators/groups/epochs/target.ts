@@ -1,7 +1,7 @@
 /**
- * The epochs and the target assignment of a group whose coordinator assigns the partitions
- * (KIP-848). The target assignment says which partitions each member will own once it has
- * reconciled.
+ * Tracks the epochs of a group whose coordinator assigns the partitions (KIP-848), decides when a
+ * new target assignment is due, and writes it. The target assignment says which partitions each
+ * member will own once it has reconciled.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`maybeUpdateTargetAssignment`),
  * KIP-1263.

@@ -1,4 +1,7 @@
-/** The timers that remove a member of a consumer group or a streams group. */
+/**
+ * Timers that remove a member of a consumer group or a streams group when its session expires, or
+ * when it does not revoke its partitions, reconnect, join or sync in time.
+ */
 import type { GroupStep } from '../kind.ts'
 import { RECONNECT_MS } from './disconnects.ts'
 import type { Connection } from './disconnects.ts'

@@ -1,5 +1,6 @@
 /**
- * OffsetDelete (KIP-496), and offsets of topics that were deleted. Rules:
+ * Deletes committed offsets: on request (OffsetDelete, KIP-496), and when their topic is deleted.
+ * Also adds topic ids to offsets that were stored without one. Rules:
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
 import { ZERO_UUID } from '#foundation/base'

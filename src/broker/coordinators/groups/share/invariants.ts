@@ -1,3 +1,4 @@
+/** Asserts that a share group's epochs, subscriptions and assignments are consistent. */
 import { assert } from '#foundation/base'
 import type { ShareGroup } from './stored.ts'
 

@@ -1,4 +1,7 @@
-/** Share groups (KIP-932) as a kind of group. */
+/**
+ * Implements `GroupKind` for share groups (KIP-932): lists their APIs, restarts their members'
+ * sessions after loading, and defines how offset and admin requests treat such a group.
+ */
 import { assert } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'
 import { forgetConnections } from '../epochs/disconnects.ts'

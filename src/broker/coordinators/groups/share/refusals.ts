@@ -1,4 +1,7 @@
-/** The refusals that several APIs of share groups have in common. */
+/**
+ * Checks and error results that several share-group APIs use: share groups are turned off, the
+ * group id is empty, or no share group has that id.
+ */
 import { SHARE_VERSION } from '#kafka/metadata'
 import { errorCodes, errorMessage } from '#kafka/protocol'
 import type { GroupConfig } from '../config.ts'

@@ -1,8 +1,8 @@
 /**
- * Changes of a group's state partition metadata: its record of the partitions that have state at
- * the share coordinator. An entry is written before the partition's state is created, and is
- * removed after that state is deleted. So even after a failure in between, the metadata lists every
- * partition in which the group has state.
+ * Queries and updates a share group's state partition metadata: its record of the partitions that
+ * have state at the share coordinator. An entry is written before the partition's state is created,
+ * and is removed after that state is deleted. So even after a failure in between, the metadata
+ * lists every partition in which the group has state.
  */
 import { partitionKey } from '#foundation/base'
 import type { Uuid } from '#foundation/base'

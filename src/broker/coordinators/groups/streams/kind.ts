@@ -1,6 +1,6 @@
 /**
- * The streams kind of group (KIP-1071), whose coordinator assigns the tasks of a Kafka Streams
- * application. This file has the rules by which the offset and admin requests treat such a group.
+ * Implements `GroupKind` for streams groups (KIP-1071), whose coordinator assigns the tasks of a
+ * Kafka Streams application: defines how offset and admin requests treat such a group.
  *
  * Rules: org.apache.kafka.coordinator.group.streams.StreamsGroup.
  */

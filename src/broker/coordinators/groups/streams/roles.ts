@@ -1,4 +1,7 @@
-/** The tasks of a streams group's member, by role: active, standby and warm-up. */
+/**
+ * Types and conversions for the tasks of a streams group's member, by role: active, standby and
+ * warm-up.
+ */
 import { assignmentOf, isSame, NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 
