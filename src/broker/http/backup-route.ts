@@ -1,4 +1,7 @@
-/** The answer of `GET /api/backup`. */
+/**
+ * Builds the response to `GET /api/backup`: the archiver's status, without the topics that the
+ * caller may not describe.
+ */
 import type { BackupReport, ReportedPoint } from '#kafka/http-reports'
 import { archiverCandidates, electedArchiver } from '#kafka/metadata'
 import { seesTopic } from './access.ts'

@@ -1,4 +1,7 @@
-/** Reads and flushes this node's own logs for the routes, in short turns of the event loop. */
+/**
+ * Reports the sizes, offsets and other details of this node's own logs, and flushes them, for the
+ * HTTP routes. Works in short turns of the event loop.
+ */
 import { TimeSlice } from '#foundation/io'
 import type { Clock } from '#foundation/io'
 import { LogError } from '#storage/log'

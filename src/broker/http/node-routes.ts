@@ -1,4 +1,7 @@
-/** The routes that a web console may call through a broker's Kafka port, with HttpCall. */
+/**
+ * Serves HttpCall, with which a web console calls a broker's HTTP routes through its Kafka port.
+ * Allows only GET and POST, under `/api/` and `/console/node/`.
+ */
 import { WireError } from '#kafka/codec'
 import type { HttpCaller, AuthenticatedHttpHandler } from './access.ts'
 

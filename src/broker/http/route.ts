@@ -1,4 +1,7 @@
-/** The type of an entry in `routes.ts`, and the parts of the node that a route may use. */
+/**
+ * Types and helpers for declaring an HTTP route in `routes.ts`, and the interfaces through which a
+ * route reaches the node and the web console.
+ */
 import type { Clock, Metrics } from '#foundation/io'
 import type {
   ArchiverReport,
