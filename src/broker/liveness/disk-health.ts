@@ -1,7 +1,7 @@
 /**
  * Assesses the disk of one log dir: whether it hangs or is slow, whether it is worse than the disks
- * of the node's peers, and when it has recovered. Pure. The measure is the duration of a probe, a
- * flush of one byte, because a large flush may take seconds even on a healthy disk.
+ * of the node's peers, and when it has recovered. Does no I/O. The measure is the duration of a
+ * probe, a flush of one byte, because a large flush may take seconds even on a healthy disk.
  */
 import { HEARTBEAT_MS } from './timing.ts'
 

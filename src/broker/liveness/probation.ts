@@ -1,7 +1,7 @@
 /**
  * Damps flapping: a broker that has left an in-sync set must fetch steadily for a while before it
  * joins an in-sync set again. That time doubles whenever the broker drops out again soon after.
- * Pure.
+ * Does no I/O.
  */
 import { diskFaultOf } from '#kafka/metadata'
 import type { MetadataDelta } from '#kafka/metadata'
