@@ -1,3 +1,4 @@
+/** Sends calls to other brokers, and batches those that wait for a connection into one request. */
 import { NetworkError } from '#foundation/io'
 import { ConnectionCache, RpcError } from '#kafka/rpc'
 import type { NodeConnection } from '#kafka/rpc'

@@ -1,4 +1,7 @@
-/** Packs calls of the share coordinator into requests. All five APIs have the same shape. */
+/**
+ * Packs calls to the share coordinator into one request for each group, and matches the results to
+ * the calls. All five share-state APIs have the same shape.
+ */
 import type { Uuid } from '#foundation/base'
 import { shareKeyOf } from '#kafka/coordinator-records/share-state'
 import type { SharePartitionKey } from '#kafka/coordinator-records/share-state'

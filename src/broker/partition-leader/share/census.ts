@@ -1,5 +1,6 @@
 /**
- * A read-only view of a leader's share-partitions, for metrics, the console and the test library.
+ * Types and counter helpers for share-partition statistics, which metrics, the console and the test
+ * library read.
  */
 import type { Uuid } from '#foundation/base'
 

@@ -1,4 +1,7 @@
-/** The settings of a share group that its partitions' leaders apply. */
+/**
+ * Reads the settings of a share group that its partitions' leaders apply, such as the lock
+ * duration, the delivery limit and the dead-letter topic.
+ */
 import {
   DEAD_LETTER_TOPIC,
   DEAD_LETTERS_SINCE,

@@ -1,5 +1,6 @@
 /**
- * The rules for the records of one share-partition (KIP-932), without I/O or a clock.
+ * Tracks the delivery state of one share-partition's records (KIP-932): acquires, acknowledges,
+ * releases and archives them, and expires their locks. Does no I/O, and reads no clock.
  *
  * Every change takes effect at once and is never rolled back. The stored state follows later: each
  * change raises {@link ShareWindow.version}, and {@link ShareWindow.changesSince} returns the
