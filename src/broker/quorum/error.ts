@@ -1,3 +1,5 @@
+/** The error class of the metadata quorum, and its codes. */
+
 /**
  * - `LOG_DIR_FAILED`: a write or flush in the metadata log dir failed; the node must stop.
  * - `DAMAGED`: quorum-state, a snapshot or the log is invalid, or an assertion has failed.

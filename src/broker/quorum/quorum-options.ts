@@ -1,4 +1,7 @@
-/** The options for starting a quorum, and its notifications about the leader. */
+/**
+ * The types of a quorum's options and of its leader notifications, and the function that builds the
+ * core's initial state from the options.
+ */
 import type { Uuid } from '#foundation/base'
 import type { MetadataImage } from '#kafka/metadata'
 import { initialState } from './core/quorum.ts'

@@ -1,4 +1,7 @@
-/** The values behind the metrics of a replica of the metadata log. */
+/**
+ * Counts appended and fetched records and commit latency, and computes the other values for the
+ * metadata quorum's metrics, such as this node's role and each voter's lag.
+ */
 import type { ConnectionTraffic } from '#kafka/rpc'
 import type { QuorumState, RoleName } from './core/state.ts'
 import { replicaName } from './core/transitions.ts'

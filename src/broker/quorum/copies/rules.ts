@@ -1,6 +1,7 @@
 /**
- * The rules that recognize a metadata log as a copy that must not run. Raft cannot detect a copy:
- * the copy has the ids of its original, and a sole voter needs no other node's vote. Pure.
+ * Decides whether this node's metadata log is a copy that must not run: an outdated copy, or one
+ * whose original may still run. Raft cannot detect a copy: the copy has the ids of its original,
+ * and a sole voter needs no other node's vote. Pure.
  */
 import { manualPage } from '#foundation/base'
 import type { HostPort, QuorumState } from '../core/state.ts'

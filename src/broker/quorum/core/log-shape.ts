@@ -1,6 +1,7 @@
 /**
- * What the core knows of its log: where it begins and ends, which epoch wrote which part. Enough to
- * compare two logs without looking at a record (KIP-101, KIP-595, KIP-630).
+ * The Raft core's summary of the metadata log: its start, its end and the first offset of each
+ * epoch. The functions update that summary, and find where two logs diverge without reading a
+ * record (KIP-101, KIP-595, KIP-630).
  */
 import { assert } from '#foundation/base'
 import type { SnapshotId } from '../snapshots/snapshot-file.ts'

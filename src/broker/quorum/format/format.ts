@@ -1,6 +1,7 @@
 /**
- * What formatting writes, as bytes: identity of a log dir, first voters, feature levels
- * (kafka-storage; Formatter in Apache Kafka).
+ * Encodes the bootstrap files that formatting a log dir writes: the first voters and the feature
+ * levels (kafka-storage; Formatter in Apache Kafka). Also has the type of a log dir's identity, and
+ * generates and recognizes the ids of restored clusters.
  */
 import { randomUuid, uuidToBytes } from '#foundation/base'
 import type { Uuid } from '#foundation/base'

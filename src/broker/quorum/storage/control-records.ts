@@ -1,3 +1,4 @@
+/** The schemas of the control records in the metadata log and its snapshots. */
 import { ZERO_UUID } from '#foundation/base'
 import {
   field,

@@ -1,4 +1,7 @@
-/** The small files beside the metadata log. They are replaced atomically and fsynced before use. */
+/**
+ * Reads and writes the `quorum-state` file, and replaces files beside the metadata log atomically
+ * and durably.
+ */
 import { DiskError } from '#foundation/io'
 import type { AsyncDisk } from '#foundation/io'
 import { LogError } from '#storage/log'

@@ -1,3 +1,4 @@
+/** Encodes and decodes the `quorum-state` file, which stores a replica's epoch, leader and vote. */
 import { isUuid, ZERO_UUID } from '#foundation/base'
 import type { ReplicaKey } from '../core/voters.ts'
 
