@@ -1,4 +1,7 @@
-/** Confluent's error codes. Clients branch on them, and the HTTP status is their first three digits. */
+/**
+ * The error with which the registry refuses a request, and Confluent's error codes. Clients branch
+ * on the codes, and the HTTP status is their first three digits.
+ */
 const CODES = {
   badRequest: 400,
   noRoute: 404,

@@ -1,4 +1,7 @@
-/** The type of a registry route, and the context in which a route handles a request. */
+/**
+ * The types of a registry route and of its request context, and helpers for routes: query flags,
+ * paging, subject aliases and the JSON of a version.
+ */
 import type { Operation } from '#kafka/security/acls'
 import { notImplemented, RegistryRefusal } from '../errors.ts'
 import type { Examiner } from '../inspection/examiner.ts'

@@ -1,6 +1,7 @@
 /**
- * Soft and permanent deletion. A soft-deleted version is hidden from its subject, but its id still
- * resolves. Only such a version can be deleted permanently. Pure.
+ * Decides the soft and permanent deletion of versions and subjects, and changes of mode, because
+ * entering IMPORT mode can remove soft-deleted versions. A soft-deleted version is hidden from its
+ * subject, but its id still resolves. Only such a version can be deleted permanently. Pure.
  */
 import { counted } from '#foundation/base'
 import type { DraftRecord } from '#kafka/coordinator-records'

@@ -1,4 +1,7 @@
-/** The configuration and the mode of a subject. A null subject means the whole registry. Pure. */
+/**
+ * Looks up the configuration and the mode of a subject, and builds the records that set or delete a
+ * configuration, or delete a mode. A null subject means the whole registry. Pure.
+ */
 import { RegistryRefusal } from '../errors.ts'
 import { checkSize, recordOf } from '../store/records.ts'
 import type { Config, Level } from '../store/records.ts'

@@ -1,6 +1,6 @@
 /**
- * Keeps the work on schemas off the broker's event loop. Its thread exists only while it is used,
- * and is ended if a schema takes too long.
+ * Parses and compares schemas on a worker thread, off the broker's event loop. The thread exists
+ * only while it is used, and is ended if a schema takes too long.
  */
 import { threadEntry } from '#foundation/base'
 import { nextTurn } from '#foundation/io'

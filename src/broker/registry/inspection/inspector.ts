@@ -1,4 +1,7 @@
-/** All work on the text of schemas. Arguments and results are plain data, because they cross threads. */
+/**
+ * Parses, normalizes, hashes, renders and compares Avro, Protobuf and JSON schemas. Arguments and
+ * results are plain data, because they cross threads.
+ */
 import { InvalidSchema } from '#kafka/schemas'
 import type { Comparison, Dependency, Format, Incompatibility } from '#kafka/schemas'
 import { digestOf } from '#kafka/security'

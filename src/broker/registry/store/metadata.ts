@@ -1,4 +1,7 @@
-/** The tags and properties that a version has beside its schema. Their keys are any strings. Pure. */
+/**
+ * Validates, sorts and hashes the metadata of a schema version: its tags and properties, whose keys
+ * may be any strings. Pure.
+ */
 import * as v from 'valibot'
 import { digestOf } from '#kafka/security'
 

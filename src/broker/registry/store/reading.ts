@@ -1,4 +1,7 @@
-/** The registry's state, together with the topic and the offset up to which it has been read. */
+/**
+ * Applies fetched batches of `_schemas` to the registry's state, and tracks the offset up to which
+ * the topic has been read. Detects gaps in which compaction may have removed a tombstone.
+ */
 import type { TimeSlice } from '#foundation/io'
 import { isControl, offsetEndOf, readRecords, wholeBatches } from '#kafka/records'
 import type { RecordView } from '#kafka/records'

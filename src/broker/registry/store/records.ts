@@ -1,4 +1,7 @@
-/** The records of `_schemas`, in the format of Confluent's registry. Keys and values are JSON. Pure. */
+/**
+ * Encodes and decodes the records of `_schemas`, in the format of Confluent's registry. Keys and
+ * values are JSON. Pure.
+ */
 import * as v from 'valibot'
 import type { DraftRecord } from '#kafka/coordinator-records'
 import { RegistryRefusal } from '../errors.ts'

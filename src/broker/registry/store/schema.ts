@@ -1,4 +1,6 @@
-/** A schema as the registry keeps it, and its GUID. Pure. */
+/**
+ * The types of a stored schema, and functions that compute its GUID and compare two schemas. Pure.
+ */
 import * as v from 'valibot'
 import { digestOf } from '#kafka/security'
 import { hashOf, inOrder, propertyOf, VERSION_PROPERTY } from './metadata.ts'

@@ -1,5 +1,5 @@
 /**
- * The registry's state, built by applying the records of `_schemas` in order. Pure.
+ * The registry's state, built by applying the records of `_schemas` in order. Does no I/O.
  *
  * Any client with permission may write to that topic, and so may another registry. So no record
  * causes an error. As under compaction, the last record of a key wins.
