@@ -1,3 +1,6 @@
+/**
+ * The state of a local replica that outlives role changes, and the per-topic counters for metrics.
+ */
 import { AssertionError, partitionName } from '#foundation/base'
 import type { Uuid } from '#foundation/base'
 import { LogError } from '#storage/log'

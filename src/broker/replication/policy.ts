@@ -1,3 +1,4 @@
+/** The types of a topic's effective configuration, as replication and the log use it. */
 import type { BatchValidationConfig } from '#kafka/records'
 import type { LogConfig } from '#storage/log'
 

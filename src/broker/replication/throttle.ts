@@ -1,7 +1,7 @@
 /**
  * Rate limits for out-of-sync replicas, so that a reassignment does not saturate the network
- * (KIP-73; `leader.replication.throttled.*` and `follower.replication.throttled.*`). Pure: the
- * caller supplies the time.
+ * (KIP-73; `leader.replication.throttled.*` and `follower.replication.throttled.*`). Does no I/O:
+ * the caller supplies the time.
  */
 import { TokenBucket } from '#foundation/base'
 import { ADDING_REPLICAS_KEY, topicsListedIn } from '#kafka/metadata'

@@ -1,4 +1,7 @@
-/** How a follower reacts to fetch responses. Pure (AbstractFetcherThread in Apache Kafka). */
+/**
+ * Decides how a follower reacts to a fetch response: where to truncate a diverging log, and how to
+ * recover from errors (AbstractFetcherThread in Apache Kafka). Pure.
+ */
 import { errorCodes } from '#kafka/protocol'
 import { wholeBatches } from '#kafka/records'
 

@@ -1,4 +1,7 @@
-/** How a follower removes records from its log, and what it saves and reports when it does. */
+/**
+ * Truncates or empties a follower's log, and logs the truncation. Committed records that the leader
+ * lacks are first copied to a stray directory.
+ */
 import type { Telemetry } from '#foundation/io'
 import { copyToQuarantineDir, LogError } from '#storage/log'
 import type { LocalReplica } from '../local-replica.ts'

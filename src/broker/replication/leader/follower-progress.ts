@@ -1,4 +1,7 @@
-/** What a leader tracks about each follower: its offsets, and the times of its fetches. */
+/**
+ * Tracks each follower's offsets and fetch times on the leader, decides whether the follower is
+ * caught up, and selects the follower from which a consumer should read (KIP-392).
+ */
 
 /** The times of a follower's fetches, on the monotonic clock. -Infinity means never. */
 export interface FetchTimes {

@@ -1,6 +1,6 @@
 /**
  * A partition's in-sync replica set (ISR) as its leader sees it: the set that the controller has
- * committed, and at most one pending change (KIP-497). Pure.
+ * committed, and at most one pending change (KIP-497). Does no I/O.
  */
 import { assert } from '#foundation/base'
 import { errorCodes } from '#kafka/protocol'

@@ -1,7 +1,7 @@
 /**
  * The leader's view of a partition in one leader epoch: follower progress, the ISR and the high
- * watermark (Partition.scala in Apache Kafka, without the log). Pure: the caller supplies the time
- * and the broker metadata.
+ * watermark (Partition.scala in Apache Kafka, without the log). Does no I/O: the caller supplies
+ * the time and the broker metadata.
  *
  * A method that returns an `IsrProposal` has already recorded it as pending, which blocks all other
  * proposals. So the caller must pass it to `Leader.proposeIsrChange`, which sends it.

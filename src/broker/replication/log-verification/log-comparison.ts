@@ -1,6 +1,7 @@
 /**
  * An elected replica that may have lost records compares its log with those of its peers before it
- * leads. These are the rules that decide whether it leads or which other replica should. Pure.
+ * leads. This file makes that comparison, and decides whether it leads or which other replica
+ * should. Pure.
  *
  * The controller elects from the ISR without seeing any log. Its choice is correct unless a disk
  * has lost data. So a peer's log is preferred only if it cannot lack a committed record that the

@@ -1,9 +1,9 @@
 /**
  * The state of one unverified replica: a replica that may have lost records. When it is elected
- * leader, it first compares its log with those of the other replicas, much like the unclean recovery
- * of KIP-966. This class remembers what the peers have responded, and how long to wait for each. With
- * those facts the recovery table decides whether to lead, to hand the leadership over to a better
- * log, or to withdraw from elections (tell the controller not to elect the replica). No I/O.
+ * leader, it first compares its log with those of the other replicas, much like the unclean
+ * recovery of KIP-966. This class remembers what the peers have responded, and how long to wait for
+ * each. From that, the recovery table decides whether to lead, to hand the leadership over to a
+ * better log, or to withdraw from elections (tell the controller not to elect the replica). No I/O.
  */
 import { present } from '#foundation/base'
 import { replicationFactorOf } from '#kafka/metadata'

@@ -1,7 +1,8 @@
 /**
- * The leader's side of incremental fetch sessions (KIP-227). A fetcher lists its partitions once
- * and then sends only changes. Responses contain only the partitions that changed. Pure: the caller
- * supplies ids and times.
+ * The leader's cache of incremental fetch sessions (KIP-227): creates, updates and evicts sessions,
+ * and checks each request's session epoch. A fetcher lists its partitions once and then sends only
+ * changes. Responses contain only the partitions that changed. Does no I/O: the caller supplies ids
+ * and times.
  */
 import { errorCodes } from '#kafka/protocol'
 import { SessionPartitions } from './session-partitions.ts'
