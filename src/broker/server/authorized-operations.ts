@@ -1,4 +1,7 @@
-/** The authorized operations in responses (KIP-430). Bit n is the operation with code n. */
+/**
+ * Computes the bit fields with which responses list the operations that the caller may perform on a
+ * topic, a group or the cluster (KIP-430). Bit n is the operation with code n.
+ */
 import { operations, operationsOf } from '#kafka/security/acls'
 import type { Access, Operation } from '#kafka/security/acls'
 

@@ -1,3 +1,6 @@
+/**
+ * Collects the current leaders and their addresses for responses with a leadership error (KIP-951).
+ */
 import { endpointOf } from '#kafka/metadata'
 import { errorCodes } from '#kafka/protocol'
 import type { TopicRef } from '#broker/partition-leader'

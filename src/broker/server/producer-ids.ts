@@ -1,3 +1,5 @@
+/** Hands out producer ids on a broker, from blocks that it requests from the controller. */
+
 /** A block of producer ids that the controller gave to this broker. */
 export interface ProducerIdBlock {
   readonly firstId: number

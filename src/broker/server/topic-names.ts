@@ -1,4 +1,7 @@
-/** Helpers for the topic names and partitions in requests. */
+/**
+ * Recognizes the coordinators' internal topics, and has a set for finding duplicate partitions in a
+ * request.
+ */
 import { COORDINATOR_TOPICS } from '#kafka/metadata'
 
 /** Topics that the cluster itself writes; clients may read them. */

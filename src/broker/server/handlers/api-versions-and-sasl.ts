@@ -1,4 +1,7 @@
-/** The APIs with which a client begins a connection. */
+/**
+ * Handlers for ApiVersions, and for SASL requests that arrive outside authentication, which get
+ * ILLEGAL_SASL_STATE.
+ */
 import { KRAFT_VERSION, supportedFeatures } from '#kafka/metadata'
 import { ApiVersionsApi, errorCodes, SaslAuthenticateApi, SaslHandshakeApi } from '#kafka/protocol'
 import { HIGHWATER_SOFTWARE_NAME, highwaterApis } from '#kafka/protocol/extensions'

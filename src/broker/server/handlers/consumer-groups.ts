@@ -1,6 +1,6 @@
 /**
- * The APIs of groups with `group.protocol=consumer` (KIP-848). The required ACLs follow KafkaApis
- * in Apache Kafka.
+ * Handlers for ConsumerGroupHeartbeat and ConsumerGroupDescribe, the APIs of groups with
+ * `group.protocol=consumer` (KIP-848). The required ACLs follow KafkaApis in Apache Kafka.
  */
 import { ConsumerGroupDescribeApi, ConsumerGroupHeartbeatApi, errorCodes } from '#kafka/protocol'
 import { groupRequests } from '#broker/coordinators/groups'

@@ -1,4 +1,8 @@
-/** DescribeStalls, a private API of Highwater. It must make no disk call. */
+/**
+ * DescribeStalls, a private API of Highwater: reports the partitions whose commits are stalled, the
+ * disk latency of each log dir, and how many replicas have left the ISR because of their disk. It
+ * must make no disk call.
+ */
 import { errorCodes } from '#kafka/protocol'
 import { DescribeStallsApi } from '#kafka/protocol/extensions'
 import { diskFaultCounts } from '../disk-fault-counts.ts'

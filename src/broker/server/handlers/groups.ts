@@ -1,4 +1,7 @@
-/** The APIs with which clients join, leave, describe and delete groups. */
+/**
+ * Handlers for JoinGroup, SyncGroup, Heartbeat and LeaveGroup of the classic protocol, and for
+ * DescribeGroups, ListGroups and DeleteGroups.
+ */
 import {
   DeleteGroupsApi,
   DescribeGroupsApi,

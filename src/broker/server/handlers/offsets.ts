@@ -1,4 +1,7 @@
-/** The APIs for committed offsets. Each requires an ACL on the group and an ACL on each topic. */
+/**
+ * Handlers for OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete. Each requires an ACL on
+ * the group and an ACL on each topic.
+ */
 import { Yielder } from '#foundation/io'
 import type { Draft } from '#kafka/codec'
 import { OFFSETS_TOPIC } from '#kafka/metadata'

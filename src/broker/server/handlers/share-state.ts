@@ -1,4 +1,7 @@
-/** The APIs with which other brokers call the share coordinator (KIP-932). */
+/**
+ * Handlers for the APIs with which other brokers initialize, read, write, delete and summarize
+ * share-partition state at the share coordinator (KIP-932).
+ */
 import type { Uuid } from '#foundation/base'
 import { Yielder } from '#foundation/io'
 import type { SharePartitionKey } from '#kafka/coordinator-records/share-state'

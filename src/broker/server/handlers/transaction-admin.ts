@@ -1,4 +1,4 @@
-/** The APIs with which administrators inspect transactions. */
+/** Handlers for DescribeTransactions and ListTransactions. */
 import { compileRe2, indexesByTopic } from '#foundation/base'
 import type { Re2Pattern } from '#foundation/base'
 import { Yielder } from '#foundation/io'

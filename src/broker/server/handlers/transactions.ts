@@ -1,4 +1,7 @@
-/** The APIs with which producers and coordinators run transactions (KIP-98, KIP-679, KIP-890). */
+/**
+ * Handlers for InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn and WriteTxnMarkers
+ * (KIP-98, KIP-679, KIP-890).
+ */
 import { partitionName, partitionsOf } from '#foundation/base'
 import { Yielder } from '#foundation/io'
 import type { Decoded } from '#kafka/codec'

@@ -1,4 +1,8 @@
-/** Metrics about compaction, with the names that the JMX exporter gives to Apache Kafka's. */
+/**
+ * Registers the log cleaner's metrics: the compaction backlog, the duration and bytes of
+ * compactions, and the partitions whose compaction fails. Those that Apache Kafka also has use the
+ * names of its JMX exporter.
+ */
 import type { Metrics, Samples } from '#foundation/io'
 import type { PartitionLog } from '#storage/log'
 import type { Broker } from '../services.ts'

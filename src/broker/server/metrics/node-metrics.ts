@@ -1,4 +1,7 @@
-/** The metrics that every node has, whatever its roles. */
+/**
+ * Registers the metrics that every node has, whatever its roles: controller, quorum, log dirs and
+ * process.
+ */
 import type { Io } from '#foundation/io'
 import type { MetadataImage } from '#kafka/metadata'
 import type { LogManager } from '#storage/log'

@@ -1,6 +1,8 @@
 /**
- * Helpers for metric values that need state between scrapes: windowed ratios, asynchronous gauges
- * and cached scans. Only scrapes update them, so they need no timer.
+ * Three helper classes for metric collectors that keep state between scrapes. `WindowedRatio`
+ * divides the recent increases of two counters, `AsyncGauge` holds the last result of an
+ * asynchronous call, and `CachedScan` reuses the result of an expensive scan for a minute. Only
+ * scrapes update them, so they need no timer.
  */
 import type { Clock } from '#foundation/io'
 
