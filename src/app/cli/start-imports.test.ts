@@ -16,6 +16,8 @@ it('start imports neither the client, nor the durability checks, nor the backup,
   const files = urls.map((url) => url.replace(SOURCES, ''))
   expect(files).toContain('broker/server/index.ts')
   expect(
-    files.filter((file) => /^(client|operations\/(doctor|backup)|storage\/archive|broker\/registry)\//.test(file)),
+    files.filter((file) =>
+      /^(client|operations\/(doctor|backup)|storage\/archive|broker\/registry)\//.test(file),
+    ),
   ).toEqual([])
 })

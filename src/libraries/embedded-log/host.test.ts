@@ -184,11 +184,15 @@ function deployUnder(opening: string): void {
 }
 
 test("a log outlives a deploy that removes the program's folder", () => {
-  expect(() => deployUnder("await (await load('libraries/embedded-log')).openLog(data)")).not.toThrow()
+  expect(() =>
+    deployUnder("await (await load('libraries/embedded-log')).openLog(data)"),
+  ).not.toThrow()
 })
 
 test("a node outlives a deploy that removes the program's folder", { tags: 'long' }, () => {
-  expect(() => deployUnder("await (await load('app/node/embedded')).startNode({ data })")).not.toThrow()
+  expect(() =>
+    deployUnder("await (await load('app/node/embedded')).startNode({ data })"),
+  ).not.toThrow()
 })
 
 test.each([

@@ -23,7 +23,15 @@ import {
   snapshotOffsetOf,
 } from '#libraries/embedded-log/directory'
 import { DEFAULTS as EMBEDDED_DEFAULTS } from '#libraries/state-machine'
-import { ArchiveError, inStoredOrder, isDamage, isStandIn, Salvage, sizeOf, withStandIns } from '#storage/archive'
+import {
+  ArchiveError,
+  inStoredOrder,
+  isDamage,
+  isStandIn,
+  Salvage,
+  sizeOf,
+  withStandIns,
+} from '#storage/archive'
 import type { ArchiveReader, Block, Point } from '#storage/archive'
 import { backupPointOf, LOG_NAME, warn } from './calls.ts'
 import type { RestoredLog, RestoreOptions } from './contracts.ts'
