@@ -1,4 +1,4 @@
-/** Observes a group repeatedly, for as long as the diagnosis of its lag needs. */
+/** Polls a group for several commit intervals, or longer if members may be crashing, to diagnose its lag. */
 import type { ClusterClient } from '../cluster-client.ts'
 import { patienceMs } from './diagnose.ts'
 import { observeGroup } from './observe.ts'

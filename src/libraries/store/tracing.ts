@@ -1,6 +1,6 @@
 /**
- * Creates the OpenTelemetry spans that carry a trace from a consumed record, through its
- * transaction, into the headers of the messages that it sends. See docs/guides/opentelemetry.md.
+ * Creates OpenTelemetry spans for handling inbox records and outbox messages, and adds the trace
+ * context to the headers of outgoing messages. See docs/guides/opentelemetry.md.
  */
 import { errorAttributes, hostInstrumentation } from '#foundation/io'
 import type { Headers } from './headers.ts'

@@ -1,5 +1,5 @@
 /**
- * Emulates the Kafka scripts with which health checks see whether a cluster is up: they wait for
+ * Emulates the Kafka scripts that health checks use: they wait for
  * brokers (`cub kafka-ready`), or print the cluster id, the API versions or the quorum's status.
  */
 import { apis, DescribeClusterRequest, DescribeClusterResponse } from '#kafka/protocol'

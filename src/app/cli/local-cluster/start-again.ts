@@ -1,10 +1,11 @@
 /**
- * How `start --again` asks the command that runs a local cluster to start one of its nodes. The
- * running command starts the node, so the node gets the settings of the first start, and stops when
- * that command stops.
+ * How `start --again` asks the running `highwater start --nodes` process to start one of its nodes.
+ * That process starts the node, so the node gets the settings of the first start, and stops when
+ * that process stops.
  *
  * The two processes talk through files in the data directory. Files work on every system and need
- * no port. Whoever may write to that directory could change the nodes' data anyway.
+ * no port. Whoever may write to that directory could change the nodes' data anyway. PID is the process
+ * id of `start --again`.
  *
  *     again-NODE-PID.request   written by `start --again`; the cluster accepts it by removing it
  *     again-NODE-PID.answer    written by the cluster; `start --again` removes it

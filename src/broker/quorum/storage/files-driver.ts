@@ -1,5 +1,5 @@
 /**
- * Reads and writes the `quorum-state` file, and replaces files beside the metadata log atomically
+ * Reads and writes the `quorum-state` file. Also replaces snapshots and `meta.properties` atomically
  * and durably.
  */
 import { DiskError } from '#foundation/io'

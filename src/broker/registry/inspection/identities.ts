@@ -1,7 +1,7 @@
 /**
- * Caches the identities of stored schemas. Equal schemas have the same identity, and computing it
- * requires parsing. With the cache, a registration finds an equal schema without examining each
- * version of its subject.
+ * Caches the identity of each stored schema: a hash that equivalent schemas share, and whose
+ * computation requires parsing. With the cache, a registration finds an equal schema without
+ * examining each version of its subject.
  */
 import type { Version } from '../store/records.ts'
 import type { Schema } from '../store/schema.ts'

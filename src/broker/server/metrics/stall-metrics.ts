@@ -1,4 +1,4 @@
-/** Metrics of stalled commits, and of replicas that have left the ISR because of their disk. */
+/** Metrics of partitions whose high watermark is stuck, and of replicas that have left the ISR because of their disk. */
 import { diskFaultCounts } from '../disk-fault-counts.ts'
 import type { Broker } from '../services.ts'
 

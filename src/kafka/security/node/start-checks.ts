@@ -1,4 +1,7 @@
-/** Finds the security settings that would lock a starting node out, or protect less than they seem to. */
+/**
+ * Finds the security settings with which other nodes would reject this node's requests, or which
+ * protect less than they seem to. Warns of them at the start, or throws if no quorum could form.
+ */
 import type { Io, Telemetry } from '#foundation/io'
 import { listenerPrefix } from '#kafka/metadata'
 import { authorizerSettings, hasAuthorizer } from '../acls/index.ts'

@@ -1,6 +1,7 @@
 /**
  * Derives the names of a queue's topics and groups from the queue's name, and finds the queues in a
- * list of topics. `foundation/base/job-queues.ts` defines the names, on which other tools rely.
+ * list of topics. The naming convention, on which other tools rely, is in
+ * `foundation/base/job-queues.ts`.
  */
 import { DEAD_PREFIX, DELAYED_SUFFIX, queueTopicsByRole, topicsOfQueue } from '#foundation/base'
 import { QueueError } from '../errors.ts'

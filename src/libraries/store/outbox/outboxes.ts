@@ -1,6 +1,7 @@
 /**
- * Manages the outboxes and inboxes of one open store: checks their names, creates their leases,
- * starts and stops their background work, and discards a message on request.
+ * Manages the outboxes and inboxes of one open store: checks their names, creates the leases that
+ * choose which instance serves each, starts and stops their background work, and discards a message
+ * on request.
  */
 import { present } from '#foundation/base'
 import type { Timer } from '#foundation/io'

@@ -1,6 +1,7 @@
 /**
- * Locates the entry file of the console's worker thread and the page's files, in a checkout or in
- * the package. In the package, this code is part of a chunk directly under `dist/`.
+ * Locates the entry file of the console's worker thread, and the web UI: its bundling script in a
+ * checkout, or its built files in the package. In the package, this code is bundled into a file
+ * directly under `dist/`, so paths are relative to that directory.
  */
 import { fileURLToPath } from 'node:url'
 import { MISSING_FILES_ADVICE, moduleUrl, threadEntry } from '#foundation/base'

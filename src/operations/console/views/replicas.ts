@@ -1,6 +1,6 @@
 /**
- * The views of one topic's partitions: the log end, durable end and high watermark of each replica,
- * and which failures the topic survives.
+ * The console's endpoints for one topic's partitions: the log end, durable end and high watermark of
+ * each replica, and which failures the topic survives.
  */
 import * as v from 'valibot'
 import { partitionName } from '#foundation/base'

@@ -1,7 +1,8 @@
 /**
  * Handles a static member that rejoins without a member id: it replaces the member with the same
  * instance id (KIP-345). If the group is stable and its protocol does not change, the coordinator
- * only writes a new record and does not rebalance. KIP-814 covers a returning leader.
+ * only writes a new record and does not rebalance. From JoinGroup v9, a returning leader gets the
+ * member list and `skipAssignment` (KIP-814).
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
  * (`updateStaticMemberThenRebalanceOrCompleteJoin`).

@@ -3,9 +3,9 @@
  * tasks that are not in its target, and keeps its epoch until it confirms the revocation. Then it
  * gets the target's epoch, and each new task as soon as that task is free.
  *
- * A task is active at one member at most. The members of one process share a state directory, so
+ * At most one member runs a task as active. The members of one process share a state directory, so
  * only one of them may have a given task, in any role. A task that changes its role at the same
- * member does so in one answer, so that the member keeps the task's stores.
+ * member does so in one heartbeat response, so that the member keeps the task's stores.
  *
  * Rules: org.apache.kafka.coordinator.group.streams.CurrentAssignmentBuilder.
  */
