@@ -107,7 +107,7 @@ export interface InboxRecord {
 export interface InboxFunction<Tables> {
   (tx: Transaction<Tables>, record: InboxRecord): void
   /** Every function has this. Its usual type would keep TypeScript from inferring the parameters of the option `apply`. */
-  readonly apply: object
+  readonly apply?: object
 }
 
 /** Any other option is refused. */

@@ -23,7 +23,7 @@ test('the package keeps every export, member and signature of the last release, 
 async function expectProgramsCompile(bin: string): Promise<void> {
   const project = await bareProject()
   const code = readFileSync(join(import.meta.dirname, 'own-disk.ts'), 'utf8').replaceAll(
-    /'\.\.\/.*'/g,
+    /'#.*'/g,
     "'highwater/log'",
   )
   const programs = {
