@@ -3,6 +3,7 @@
  * time.
  */
 
+/** The severity of a log line. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
 /** The logger whose threshold counts for all that have none of their own. */
