@@ -5,12 +5,12 @@
 import { Command } from 'commander'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeFetchJson, nodeIo } from '#foundation/io'
-import type { Changes } from '#operations/console/contract'
+import type { Changes, JobList } from '#operations/console/contract'
 import { commands } from '#app/cli/commands'
 import { leavesOf, pathOf } from '../../src/app/cli/commands/commands.fixture.ts'
 import { Cluster } from '../../src/operations/console/core/cluster.ts'
 import { bind } from '../../src/operations/console/core/endpoint.ts'
-import { changes, questions } from '../../src/operations/console/worker/routes.ts'
+import { changes, messageCalls, questions } from '../../src/operations/console/worker/routes.ts'
 import { callHere } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { temporaryFolder } from '../harness/processes.ts'
@@ -224,7 +224,7 @@ async function startScene() {
   const { signal } = new AbortController()
   const call = (name: string, query: object) =>
     cluster.withClient((client) =>
-      bind({ ...questions, ...changes }, name, query)({ cluster, client, signal }),
+      bind({ ...questions, ...messageCalls, ...changes }, name, query)({ cluster, client, signal }),
     )
   return { brokers, hw, ok, call }
 }
@@ -252,6 +252,14 @@ test('no command or console action breaks a log or a queue', { tags: 'ci' }, asy
   for (const id of ['first', 'second']) await mails.add('cancelled', { id })
   await mails.schedule('spare', { cron: '0 3 29 2 *' }, 'extra')
   await mails.close()
+  // The page names a job by its row's id and token.
+  const waiting = await call('jobs', {
+    queue: 'mails',
+    state: 'waiting',
+    search: 'second',
+    limit: 9,
+  })
+  const token = (waiting as JobList).rows.find(({ id }) => id === 'second')?.token
 
   for (const [name, attempt] of Object.entries(ACTIONS)) {
     if (attempt === null) continue
@@ -261,7 +269,7 @@ test('no command or console action breaks a log or a queue', { tags: 'ci' }, asy
       const plan = needsPlan
         ? await call('planPurge', { topic, partition: null, before: { kind: 'end' } })
         : {}
-      const names = { ...place, topics: [topic], group: topic, queue: topic, moves: [place] }
+      const names = { ...place, topics: [topic], group: topic, queue: topic, moves: [place], token }
       const answer = call(name, { ...names, ...(plan as object), ...attempt.query })
       judge(name, topic, attempt, await answer.then(() => null, String))
     }
