@@ -198,8 +198,10 @@ export class Applier {
     cursor.failure = this.#nextFailure(cursor.failure)
     let cause = describeThrown(error)
     if (!isOfProgram) cause = messageOfThrown(error) + this.#timerBehind(record.timestampMs)
-    else if (thrown)
-      cause = `onFailure has failed too: ${cause}\nThe first failure: ${describeThrown(thrown.error)}`
+    else if (thrown) {
+      // A stored error is cut short, so both messages come before the stacks.
+      cause = `onFailure has failed too: ${messageOfThrown(error)}\nThe first failure: ${describeThrown(thrown.error)}\nThe failure of onFailure: ${cause}`
+    }
     this.#reportRecord(head, record.offset, cause)
   }
 
